@@ -52,7 +52,7 @@ internal sealed class TaskFileStore(string root)
             throw Refused("this host has no file system in memory for secrets and configs: mount a tmpfs at /run");
         var folder = new TaskFolder(FolderOf(task.TaskId), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
-            return folder;
+            return folder.Probed();
         var sent = Volatile.Read(ref _sent);
         var secrets = Contents("secret", container.Secrets, sent);
         var configs = Contents("config", container.Configs, sent);
@@ -66,7 +66,7 @@ internal sealed class TaskFileStore(string root)
             .. secrets.Concat(configs).Select(file =>
                 (file.Reference, Fill(file.Reference, file.Content, task with { Texts = texts }))),
         ]);
-        return folder;
+        return folder.Probed();
     }
 
     /// <summary>
@@ -99,7 +99,7 @@ internal sealed class TaskFileStore(string root)
         lock (_gate)
         {
             foreach (var folder in folders)
-                Delete(folder);
+                TaskFolder.Delete(folder);
             if (Directory.Exists(root) && !Directory.EnumerateFileSystemEntries(root).Any())
                 Directory.Delete(root);
         }
@@ -113,7 +113,7 @@ internal sealed class TaskFileStore(string root)
             try
             {
                 MakeRoot();
-                Delete(unfinished.Path);
+                TaskFolder.Delete(unfinished.Path);
                 Directory.CreateDirectory(unfinished.Path, OwnerOnly);
                 foreach (var (file, (reference, data)) in unfinished.Files.Zip(files))
                     Write(file.Path, reference, data);
@@ -121,7 +121,7 @@ internal sealed class TaskFileStore(string root)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                Delete(unfinished.Path);
+                TaskFolder.Delete(unfinished.Path);
                 throw Refused($"cannot write its secrets and configs: {e.Message}", e);
             }
     }
@@ -180,12 +180,6 @@ internal sealed class TaskFileStore(string root)
         ImmutableArray<(FileReference Reference, TaskFileContent Content)> files, string name) =>
         files.Where(file => file.Reference.Target == name)
             .Select(file => Encoding.UTF8.GetString(file.Content.Data.Span)).FirstOrDefault();
-
-    private static void Delete(string folder)
-    {
-        if (Directory.Exists(folder))
-            Directory.Delete(folder, recursive: true);
-    }
 
     private static RuntimeException Refused(string message, Exception? inner = null) =>
         new(RuntimeFailure.Rejected, message, inner);

@@ -10,7 +10,7 @@ public sealed record ContainerSpec
 
     [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    /// <summary>Replaces the image's entrypoint.</summary>
+    /// <summary>Replaces the image's entrypoint; a single empty string clears it.</summary>
     [Key(2)] public ImmutableArray<string> Command { get; init; } = [];
 
     /// <summary>Replaces the image's command.</summary>
@@ -63,6 +63,9 @@ public sealed record ContainerSpec
     [Key(24)] public ImmutableArray<FileReference> Secrets { get; init; } = [];
 
     [Key(25)] public ImmutableArray<FileReference> Configs { get; init; } = [];
+
+    /// <summary>Setuid programs and file capabilities give its processes no privileges.</summary>
+    [Key(26)] public bool NoNewPrivileges { get; init; }
 
     /// <summary>It needs secrets or configs.</summary>
     public bool NamesFiles => !Secrets.IsEmpty || !Configs.IsEmpty;

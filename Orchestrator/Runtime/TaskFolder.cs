@@ -12,6 +12,11 @@ public sealed record TaskFolder(
 
     private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
+    private const uint ExecuteBits = 0b001_001_001;
+
+    /// <summary>It holds an executable file, but its file system is mounted <c>noexec</c>.</summary>
+    public bool IsNoExec { get; init; }
+
     public string SecretsPath => System.IO.Path.Combine(Path, "secrets");
 
     public string ConfigsPath => System.IO.Path.Combine(Path, "configs");
@@ -22,6 +27,35 @@ public sealed record TaskFolder(
         .. Secrets.Select(one => Hosted(one, SecretsPath, SecretsAt)),
         .. Configs.Select(one => Hosted(one, ConfigsPath, "/")),
     ];
+
+    /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
+    public TaskFolder Probed() => this with
+    {
+        IsNoExec = Files.Any(file => file.IsExecutable && Native.Access(file.Path, Native.MayExecute) != 0),
+    };
+
+    /// <summary>
+    /// For a process task: lifts <c>noexec</c> from this folder by a bind mount onto itself. If the daemon may not
+    /// mount, the task can still read its files.
+    /// </summary>
+    internal void AllowExecution()
+    {
+        if (IsNoExec && Native.Mount(Path, Path, null, Native.Bind, null) == 0)
+            _ = Native.Mount(
+                "none", Path, null, Native.Remount | Native.Bind | Native.NoSetUser | Native.NoDevices, null);
+    }
+
+    /// <summary>Deletes a task's folder, if it exists, with the mounts of <see cref="AllowExecution"/>.</summary>
+    public static void Delete(string path)
+    {
+        if (!Directory.Exists(path))
+            return;
+        while (Native.Unmount(path, Native.LazyUnmount) == 0)
+        {
+            // An interrupted preparation may have left a second mount.
+        }
+        Directory.Delete(path, recursive: true);
+    }
 
     /// <summary>For a task that is a process: its user reads the files where they are, and nobody else does.</summary>
     internal void GiveTo(uint user, uint group)
@@ -46,10 +80,10 @@ public sealed record TaskFolder(
     {
         var target = System.IO.Path.GetFullPath(reference.Target, start);
         var below = System.IO.Path.GetFullPath(reference.Target, "/");
-        return new HostedFile(folder + below, target);
+        return new HostedFile(folder + below, target, (reference.Mode & ExecuteBits) != 0);
     }
 }
 
 /// <param name="Path">on this host</param>
 /// <param name="Target">in a container</param>
-public sealed record HostedFile(string Path, string Target);
+public sealed record HostedFile(string Path, string Target, bool IsExecutable);

@@ -124,16 +124,20 @@ internal static class ContainerMapper
             ReadonlyRootfs = spec.ReadOnly,
             CapAdd = OrNull(spec.CapabilityAdd),
             CapDrop = OrNull(spec.CapabilityDrop),
+            SecurityOpt = spec.NoNewPrivileges ? ["no-new-privileges"] : null,
             GroupAdd = OrNull(spec.Groups),
             NetworkMode = task.NodeNetwork,
-            Binds = OrNull([.. Resolver(task), .. Files(task)]),
+            Binds = OrNull([.. Resolver(task), .. TaskFileMounts.Binds(task.Files)]),
             DNS = OrNull(dns?.Nameservers ?? []),
             DNSSearch = OrNull(dns?.Search ?? []),
             DNSOptions = OrNull(dns?.Options ?? []),
             ExtraHosts = OrNull([.. spec.Hosts.SelectMany(HostEntries)]),
             Sysctls = spec.Sysctls,
             Ulimits = [.. spec.Ulimits.Select(Map)],
-            Mounts = [.. spec.Mounts.Select(mount => EngineMountMapper.Map(mount, api)), .. FileMounts(task)],
+            Mounts =
+            [
+                .. spec.Mounts.Select(mount => EngineMountMapper.Map(mount, api)), .. TaskFileMounts.Mounts(task.Files),
+            ],
             Devices = [.. task.Devices.Select(Map)],
             PortBindings = PortBindings(task.HostPorts),
             LogConfig = Map(task.LogDriver),
@@ -148,17 +152,6 @@ internal static class ContainerMapper
         task.ResolverFile.Length == 0 || task.Container.Mounts.Any(mount => mount.Target == ResolverPath)
             ? []
             : [$"{task.ResolverFile}:{ResolverPath}:ro,z"];
-
-    /// <summary>With a colon in its name, it can only be a mount: see <see cref="FileMounts"/>.</summary>
-    private static IEnumerable<string> Files(RuntimeTask task) =>
-        from file in task.Files?.Files ?? []
-        where !file.Target.Contains(':')
-        select $"{file.Path}:{file.Target}:ro,z";
-
-    private static IEnumerable<Engine.Mount> FileMounts(RuntimeTask task) =>
-        from file in task.Files?.Files ?? []
-        where file.Target.Contains(':')
-        select new Engine.Mount { Type = "bind", Source = file.Path, Target = file.Target, ReadOnly = true };
 
     private static Engine.DeviceMapping Map(string path) =>
         new() { PathOnHost = path, PathInContainer = path, CgroupPermissions = "rwm" };

@@ -29,9 +29,16 @@ internal static partial class Native
     internal const uint NoSetUser = 2;
     internal const uint NoDevices = 4;
     internal const uint NoPrograms = 8;
+    internal const uint Remount = 0x20;
     internal const uint Bind = 0x1000;
     internal const uint Recursive = 0x4000;
     internal const uint Slave = 0x80000;
+
+    /// <summary><c>MNT_DETACH | UMOUNT_NOFOLLOW</c>.</summary>
+    internal const int LazyUnmount = 2 | 8;
+
+    /// <summary><c>X_OK</c>.</summary>
+    internal const int MayExecute = 1;
 
     internal const int InternetFamily = 2;
     internal const int Datagrams = 2;
@@ -105,6 +112,12 @@ internal static partial class Native
 
     [LibraryImport("libc", EntryPoint = "mount", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int Mount(string source, string target, string? type, nuint flags, string? data);
+
+    [LibraryImport("libc", EntryPoint = "umount2", StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial int Unmount(string target, int flags);
+
+    [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial int Access(string path, int mode);
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]
     internal static partial int Socket(int family, int type, int protocol);

@@ -59,6 +59,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
             var plan = planner.Plan(task, space, ports);
             var account = planner.Account(task.Container);
             task.Files?.GiveTo(account?.User ?? Native.EffectiveUser(), account?.Group ?? 0);
+            task.Files?.AllowExecution();
             var directory = _states.At(id);
             Directory.CreateDirectory(
                 directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
