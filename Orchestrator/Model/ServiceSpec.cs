@@ -22,6 +22,12 @@ public sealed record ServiceSpec
     [Key(5)] public UpdatePolicy? Rollback { get; init; }
 
     [Key(6)] public EndpointSpec? Endpoint { get; init; }
+
+    /// <summary>
+    /// Its schedule is due when either the day of month or the weekday matches. Managers set it when a schedule is
+    /// written, so schedules stored by earlier versions still require both. Not part of the API.
+    /// </summary>
+    [Key(7)] public bool MatchesEitherDay { get; init; }
 }
 
 /// <summary>What one task of the service is.</summary>

@@ -18,7 +18,7 @@ internal static class ServiceMapper
         Spec = ServiceSpecMapper.Write(insertDefaults ? SpecDefaults.Insert(service.Spec) : service.Spec),
         PreviousSpec = Previous(state, service),
         Endpoint = Endpoint(state, service),
-        UpdateStatus = service.UpdateStatus is { } update ? Update(update) : null,
+        UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,
     };
 
