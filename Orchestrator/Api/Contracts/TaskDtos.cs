@@ -56,6 +56,9 @@ public sealed record TaskStatusDto
 
     public string? Err { get; set; }
 
+    /// <summary>Not in Docker's API: a remark that is no error, such as the use of a cached image.</summary>
+    public string? Notice { get; set; }
+
     public ContainerStatusDto? ContainerStatus { get; set; }
 
     public PortStatusDto PortStatus { get; set; } = new();

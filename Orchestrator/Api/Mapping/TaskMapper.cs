@@ -57,6 +57,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         State = task.Status.State.Word(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
+        Notice = Wire.OrNull(task.Status.Notice),
         ContainerStatus = task.Status.Container is { } container
             ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
             : null,
@@ -71,8 +72,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
             && state.Service(task.ServiceId) is { } service && StartGate.ReasonToWait(state, service) is { } waits)
             return waits;
-        return task.Eviction?.Reason ?? NewerFiles(task)
-            ?? (CrashLoop(task) is { Length: > 0 } loop ? loop : task.Status.Notice);
+        return task.Eviction?.Reason ?? NewerFiles(task) ?? CrashLoop(task);
     }
 
     /// <summary>The versions of secrets and configs that it was replaced for; null when it was not, or not for them.

@@ -87,7 +87,7 @@ internal static class WatchMapper
             State = task.Status.State.Word(),
             Desired = task.Desired.Word(),
             Since = task.Status.Timestamp,
-            Message = Wire.OrNull(task.Status.Message),
+            Message = Wire.OrNull(task.Status.Notice) ?? Wire.OrNull(task.Status.Message),
             Error = Wire.OrNull(mapper.Problem(task)),
             ExitCode = task.Status.Container?.ExitCode,
             Revision = task.Revision,

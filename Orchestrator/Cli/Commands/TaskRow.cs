@@ -30,6 +30,13 @@ internal static class TaskRows
         var format = run.Text("--format");
         var isTable = format is null or "" or "table";
         new ListView<TaskRow>(Columns(run.Now, run.IsOn("--no-trunc"), isTable), Shown).Write(run.Out, rows, format);
+        if (!isTable)
+            return;
+        run.Out.Flush();
+        foreach (var same in rows.Where(row => !row.Previous && row.Task.Status.Notice is not null)
+            .GroupBy(row => row.Task.Status.Notice))
+            run.Error.WriteLine(
+                $"Note: {same.First().Name}{(same.Count() > 1 ? $" and {same.Count() - 1} more" : "")}: {same.Key}");
     }
 
     /// <param name="indent">mark earlier tasks of a slot, which only makes sense under the newest</param>
@@ -51,6 +58,7 @@ internal static class TaskRows
         new("CreatedAt", "CREATED AT", row =>
             row.Task.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
         new("Message", "MESSAGE", row => row.Task.Status.Message ?? ""),
+        new("Notice", "NOTICE", row => row.Task.Status.Notice ?? ""),
         new(
             "ContainerID",
             "CONTAINER ID",
