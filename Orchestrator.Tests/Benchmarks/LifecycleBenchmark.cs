@@ -7,26 +7,36 @@ namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>
 /// Thirty tasks on three real engines: all replaced by a rolling update, ten at a time, and all running again after a host
-/// was lost. The engines' own Swarm mode does the same on the same hosts.
+/// was lost. The engines' own Swarm mode does the same on the same hosts, with the same settings: no pulls, 1 s heartbeats
+/// and no restart delay.
 /// </summary>
 [Explicit("a measurement, not a test"), NonParallelizable]
 internal sealed class LifecycleBenchmark
 {
     private const int Hosts = 3;
     private const int Replicas = 30;
-    private const int SwarmPort = 2378;
     private const int Rounds = 3;
+
+    /// <summary>Without it Swarm mode contacts the registry for each task, which times out in the lab.</summary>
+    private const string PreferOfflineImage = "DOCKER_SERVICE_PREFER_OFFLINE_IMAGE";
+
+    private static readonly string[] Heartbeat = ["--dispatcher-heartbeat", "1s"];
 
     private LabCluster _cluster = null!;
 
     private Lab Lab => _cluster.Lab;
 
     [OneTimeSetUp]
-    public async Task UpAsync() => _cluster = await LabCluster.StartAsync(Client.Swarmnet, Hosts);
+    public async Task UpAsync()
+    {
+        Environment.SetEnvironmentVariable(PreferOfflineImage, "1"); // inherited by the engines
+        _cluster = await LabCluster.StartAsync(Client.Swarmnet, Hosts);
+    }
 
     [OneTimeTearDown]
     public async Task DownAsync()
     {
+        Environment.SetEnvironmentVariable(PreferOfflineImage, null);
         if (_cluster is not null)
             await _cluster.DisposeAsync();
     }
@@ -34,9 +44,9 @@ internal sealed class LifecycleBenchmark
     [Test]
     public async Task Updates_and_lost_hosts()
     {
-        (await _cluster.Manager.SwarmnetAsync("update", "--dispatcher-heartbeat", "1s")).Succeeded();
+        (await _cluster.Manager.SwarmnetAsync(["update", .. Heartbeat])).Succeeded();
         await MeasureAsync("lifecycle", _cluster.Api);
-        await SwarmAsync();
+        await SwarmMode.StartAsync(Lab, Hosts, Heartbeat);
         using var engine = new ApiSocket(Lab.Socket(1));
         await MeasureAsync("lifecycle.swarm", engine);
     }
@@ -77,16 +87,8 @@ internal sealed class LifecycleBenchmark
     {
         var service = ServiceSpecs.Service("web", Replicas, "busybox:local", "sh", "-c", "trap 'exit 0' TERM; sleep 36000 & wait");
         service["UpdateConfig"] = new JsonObject { ["Parallelism"] = 10, ["Order"] = "stop-first", ["FailureAction"] = "pause" };
+        service["TaskTemplate"]!["RestartPolicy"] = new JsonObject { ["Condition"] = "any", ["Delay"] = 0 };
         service["Labels"] = new JsonObject { ["swarmnet.pull"] = "missing" };
         return service;
-    }
-
-    private async Task SwarmAsync()
-    {
-        var listen = $"0.0.0.0:{SwarmPort}";
-        await Lab.DockerAsync(1, "swarm", "init", "--advertise-addr", $"{Lab.Address(1)}:{SwarmPort}", "--listen-addr", listen);
-        var token = (await Lab.DockerAsync(1, "swarm", "join-token", "-q", "worker")).Trim();
-        for (var host = 2; host <= Hosts; host++)
-            await Lab.DockerAsync(host, "swarm", "join", "--token", token, "--listen-addr", listen, $"{Lab.Address(1)}:{SwarmPort}");
     }
 }

@@ -12,7 +12,6 @@ namespace Orchestrator.Tests.Benchmarks;
 internal sealed class NetworkBenchmark
 {
     private const int Rounds = 7;
-    private const int SwarmPort = 2378;
 
     private readonly List<Iperf> _ways = [];
     private LabCluster _cluster = null!;
@@ -78,10 +77,7 @@ internal sealed class NetworkBenchmark
     /// <summary>The engines' own Swarm mode, beside ours: two containers on an overlay network of it.</summary>
     private async Task<Iperf> SwarmAsync()
     {
-        var listen = $"0.0.0.0:{SwarmPort}";
-        await Lab.DockerAsync(1, "swarm", "init", "--advertise-addr", $"{Lab.Address(1)}:{SwarmPort}", "--listen-addr", listen);
-        var token = (await Lab.DockerAsync(1, "swarm", "join-token", "-q", "worker")).Trim();
-        await Lab.DockerAsync(2, "swarm", "join", "--token", token, "--listen-addr", listen, $"{Lab.Address(1)}:{SwarmPort}");
+        await SwarmMode.StartAsync(Lab, 2);
         await Lab.DockerAsync(1, "network", "create", "-d", "overlay", "--attachable", "theirs");
         var containers = new List<JsonNode>();
         foreach (var host in new[] { 1, 2 })
