@@ -21,6 +21,8 @@ internal static class NodeChanges
             description = description with { Networking = null };
         if (state.Level < Formats.Images && description.Abilities != AgentAbilities.None)
             description = description with { Abilities = AgentAbilities.None };
+        if (state.Level < Formats.Volumes && description.Volumes is not null)
+            description = description with { Volumes = null };
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady
             ? node.Status with { Address = address }

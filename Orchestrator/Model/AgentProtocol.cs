@@ -58,6 +58,7 @@ public sealed record AgentDescription : AgentMessage
 [Union(5, typeof(NodeRemoved))]
 [Union(6, typeof(NetworkSet))]
 [Union(7, typeof(TaskFileSet))]
+[Union(8, typeof(VolumeRemovalSet))]
 public abstract record ManagerMessage;
 
 /// <summary>First frame of a session, and again whenever something in it changes.</summary>
@@ -153,6 +154,9 @@ public sealed record Assignment
     [Key(15)] public ImmutableArray<PortConfig> IngressPorts { get; init; } = [];
 
     [Key(16)] public PullPolicy Pull { get; init; }
+
+    /// <summary>Volumes that hold data: the task does not start if one is missing.</summary>
+    [Key(17)] public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";

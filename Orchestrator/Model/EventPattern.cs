@@ -9,9 +9,11 @@ public static class EventPattern
 {
     private const string Any = "*";
 
-    private static readonly string[] Kinds = ["service", "node", "task", "network", "secret", "config"];
+    private static readonly string[] Kinds = ["service", "node", "task", "network", "secret", "config", "volume"];
 
     private static readonly string[] OfObjects = ["create", "update", "remove"];
+
+    private static readonly string[] OfVolumes = [.. OfObjects, "warning"];
 
     private static readonly string[] OfTasks =
     [
@@ -35,7 +37,8 @@ public static class EventPattern
         string[] actions = kind switch
         {
             "task" => OfTasks,
-            Any => [.. OfObjects, .. OfTasks],
+            "volume" => OfVolumes,
+            Any => [.. OfVolumes, .. OfTasks],
             _ => OfObjects,
         };
         return action == Any || actions.Contains(action) ? null

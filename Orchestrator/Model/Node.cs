@@ -108,6 +108,9 @@ public sealed record NodeDescription
     /// <summary>Of its version of swarmnet.</summary>
     [Key(12)] public AgentAbilities Abilities { get; init; }
 
+    /// <summary>Null if there is nothing to report.</summary>
+    [Key(13)] public VolumeInventory? Volumes { get; init; }
+
     /// <summary>Else the images of its tasks are programs of the host.</summary>
     public bool RunsImages => Runtime == "docker";
 }
@@ -126,6 +129,12 @@ public enum AgentAbilities
 
     /// <summary>It fills in templates with conditions; else such a task fails.</summary>
     Conditions = 4,
+
+    /// <summary>It runs probes and fences exclusive tasks. Released together with <see cref="Conditions"/>.</summary>
+    ProbesAndFencing = Conditions,
+
+    /// <summary>It verifies, reports and removes volumes.</summary>
+    Volumes = 8,
 }
 
 public enum NodeState

@@ -15,6 +15,7 @@ namespace Orchestrator.Model;
 [Union(9, typeof(PageToken))]
 [Union(10, typeof(Hook))]
 [Union(11, typeof(ServiceHook))]
+[Union(12, typeof(Volume))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -44,6 +45,7 @@ public enum Table
     PageTokens = 9,
     Hooks = 10,
     ServiceHooks = 11,
+    Volumes = 12,
 }
 
 /// <summary>System data of an object.</summary>

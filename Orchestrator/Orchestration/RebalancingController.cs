@@ -56,7 +56,7 @@ public sealed class RebalancingController : IController
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
         Table.Tasks => IsMoving(before, key.Key) && !IsMoving(now, key.Key),
         Table.Clusters or Table.Revisions or Table.Networks or Table.Containers or Table.Secrets or Table.Configs
-            or Table.PageTokens or Table.Hooks or Table.ServiceHooks => false,
+            or Table.PageTokens or Table.Hooks or Table.ServiceHooks or Table.Volumes => false,
     };
 
     private static bool IsOtherwise(Node? now, Node? before) => now is not null

@@ -20,6 +20,7 @@ internal static class SchedulingEvents
         Table.Clusters => OfCluster(now.Cluster, before.Cluster),
         // An address is free again, as after a task.
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
+        Table.Volumes => WakeEvents.Volumes,
         Table.Revisions or Table.Networks or Table.Secrets or Table.Configs or Table.PageTokens or Table.Hooks
             or Table.ServiceHooks => WakeEvents.None,
     };
@@ -75,7 +76,7 @@ internal static class SchedulingEvents
     private static WakeEvents OfNode(Node? node, Node? old)
     {
         if (node is null)
-            return WakeEvents.NodeNetworks; // its tasks end in changes of their own
+            return WakeEvents.NodeNetworks | WakeEvents.Volumes; // its tasks end in changes of their own
         if (old is null || (node.TakesTasks && !old.TakesTasks))
             return WakeEvents.All;
         var (says, said) = (node.Description, old.Description);
@@ -91,6 +92,9 @@ internal static class SchedulingEvents
         if (says.Networking != said.Networking || node.Number != old.Number
             || node.IsDown != old.IsDown)
             happened |= WakeEvents.NodeNetworks;
+        if (node.Status.State != old.Status.State || node.Spec.Availability != old.Spec.Availability
+            || !(says.Volumes?.Volumes ?? []).SequenceEqual(said.Volumes?.Volumes ?? []))
+            happened |= WakeEvents.Volumes;
         return happened;
     }
 
@@ -112,5 +116,5 @@ internal static class SchedulingEvents
 
     /// <summary>Tokens and the like are in that row too.</summary>
     private static WakeEvents OfCluster(Cluster? cluster, Cluster? old) =>
-        cluster?.Spec.Overcommit == old?.Spec.Overcommit ? WakeEvents.None : WakeEvents.Capacity;
+        WakeEvents.Volumes | (cluster?.Spec.Overcommit == old?.Spec.Overcommit ? WakeEvents.None : WakeEvents.Capacity);
 }

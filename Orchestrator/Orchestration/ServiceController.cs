@@ -34,7 +34,7 @@ public sealed class ServiceController : IController
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters => All(now),
         Table.Revisions or Table.Networks or Table.Containers or Table.Secrets or Table.Configs
-            or Table.PageTokens or Table.Hooks or Table.ServiceHooks => [],
+            or Table.PageTokens or Table.Hooks or Table.ServiceHooks or Table.Volumes => [],
     };
 
     private static ServiceId? Affected(ServiceTask? task, ServiceTask? old) =>

@@ -27,5 +27,8 @@ public enum WakeEvents
     /// <summary>A node carries networks, or encrypts, as it did not before; or one is gone that did not.</summary>
     NodeNetworks = 64,
 
-    All = NodeReady | TaskEnds | Capacity | NodeLabels | TaskPlaced | NodeContent | NodeNetworks,
+    /// <summary>A volume changed, or a node or setting that decides whether a task waits for its volume.</summary>
+    Volumes = 128,
+
+    All = NodeReady | TaskEnds | Capacity | NodeLabels | TaskPlaced | NodeContent | NodeNetworks | Volumes,
 }

@@ -37,14 +37,19 @@ public static class Formats
     /// <summary>Hooks for events and for services, and revisions that one of them made.</summary>
     public const int Hooks = Secrets;
 
+    /// <summary>Volumes, and the other records that version 0.3 added.</summary>
+    public const int Volumes = 10;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {
         var format = Math.Max(transaction.Format, Lowest);
         foreach (var change in transaction.Changes)
         {
+            if (change.Table >= Table.Volumes || NeedsFormat10(change.Value))
+                return Math.Max(format, Volumes);
             if (change.Table > Table.Containers || NeedsSecrets(change.Value))
-                return Math.Max(format, Secrets);
+                format = Math.Max(format, Secrets);
             if (NeedsLifecycle(change.Value))
                 format = Math.Max(format, Lifecycle);
             if (NeedsImages(change.Value))
@@ -54,6 +59,12 @@ public static class Formats
         }
         return format;
     }
+
+    private static bool NeedsFormat10(IStoreObject? value) => value switch
+    {
+        Node { Description.Volumes: not null } => true,
+        _ => false,
+    };
 
     private static bool NeedsSecrets(IStoreObject? value) => value switch
     {

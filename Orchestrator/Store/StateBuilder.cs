@@ -20,6 +20,7 @@ internal sealed class StateBuilder
     private readonly SortedMapBuilder<PageToken> _pageTokens;
     private readonly SortedMapBuilder<Hook> _hooks;
     private readonly SortedMapBuilder<ServiceHook> _serviceHooks;
+    private readonly SortedMapBuilder<Volume> _volumes;
     private readonly ClaimTable _claims;
     private readonly ServiceContents _contents;
     private readonly TaskTable _tasks;
@@ -39,6 +40,7 @@ internal sealed class StateBuilder
         _pageTokens = state.PageTokens.ToBuilder();
         _hooks = state.Hooks.ToBuilder();
         _serviceHooks = state.ServiceHooks.ToBuilder();
+        _volumes = state.Volumes.ToBuilder();
         _claims = new ClaimTable(state.Claims);
         Level = state.Level;
         _contents = new ServiceContents(state.ByService, changes);
@@ -64,6 +66,7 @@ internal sealed class StateBuilder
             Table.PageTokens => _pageTokens.GetValueOrDefault(key),
             Table.Hooks => _hooks.GetValueOrDefault(key),
             Table.ServiceHooks => _serviceHooks.GetValueOrDefault(key),
+            Table.Volumes => _volumes.GetValueOrDefault(key),
         };
         return value is not null;
     }
@@ -124,6 +127,7 @@ internal sealed class StateBuilder
             Table.PageTokens => _pageTokens.Remove(key),
             Table.Hooks => _hooks.Remove(key),
             Table.ServiceHooks => _serviceHooks.Remove(key),
+            Table.Volumes => _volumes.Remove(key),
         };
         return null;
     }
@@ -144,6 +148,7 @@ internal sealed class StateBuilder
         PageTokens = _pageTokens.ToImmutable(),
         Hooks = _hooks.ToImmutable(),
         ServiceHooks = _serviceHooks.ToImmutable(),
+        Volumes = _volumes.ToImmutable(),
         Claims = _claims.ToImmutable(),
         Tasks = _tasks.All,
         ByService = _contents.ToImmutable(),
@@ -184,6 +189,7 @@ internal sealed class StateBuilder
             case PageToken token: _pageTokens[token.Key] = token; break;
             case Hook hook: _hooks[hook.Key] = hook; break;
             case ServiceHook hook: _serviceHooks[hook.Key] = hook; break;
+            case Volume volume: _volumes[volume.Key] = volume; break;
             default: throw new InvariantException($"no table holds {value.GetType().Name}");
         }
         return null;

@@ -17,6 +17,7 @@ internal static class StateDifference
         .. Keys(Table.Hooks, before.Hooks, after.Hooks),
         .. Keys(Table.Services, before.Services, after.Services),
         .. Keys(Table.ServiceHooks, before.ServiceHooks, after.ServiceHooks),
+        .. Keys(Table.Volumes, before.Volumes, after.Volumes),
         .. Keys(Table.Revisions, before.Revisions, after.Revisions),
         .. Keys(Table.Tasks, before.Tasks, after.Tasks),
         .. Keys(Table.Containers, before.Containers, after.Containers),

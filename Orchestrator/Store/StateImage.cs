@@ -33,6 +33,7 @@ public sealed record StateImage
             .. state.Hooks.Values,
             .. state.Services.Values,
             .. state.ServiceHooks.Values,
+            .. state.Volumes.Values,
             .. state.Revisions.Values,
             .. state.Tasks.Values,
             .. state.Containers.Values,

@@ -49,6 +49,9 @@ public sealed class StateSnapshot
 
     public SortedMap<ServiceHook> ServiceHooks { get; internal init; } = SortedMap<ServiceHook>.Empty;
 
+    /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
+    public SortedMap<Volume> Volumes { get; internal init; } = SortedMap<Volume>.Empty;
+
     /// <summary>What only one object can have, and the key of the one that has it: see <see cref="Claim"/>.</summary>
     public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
 
@@ -213,6 +216,7 @@ public sealed class StateSnapshot
             Table.PageTokens => PageTokens.GetValueOrDefault(key),
             Table.Hooks => Hooks.GetValueOrDefault(key),
             Table.ServiceHooks => ServiceHooks.GetValueOrDefault(key),
+            Table.Volumes => Volumes.GetValueOrDefault(key),
         };
         return value is not null;
     }

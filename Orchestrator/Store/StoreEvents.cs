@@ -36,6 +36,18 @@ internal static class StoreEvents
                 if (change.Value is ServiceTask task && IsTold(before.Task(task.Id), task.Status.State))
                     Tell("task", task.Status.State.Word(), task.Key, OfTask(task, after));
             }
+            else if (change.Table == Table.Volumes)
+            {
+                var (old, next) = (before.Volumes.GetValueOrDefault(change.Key), (Volume?)change.Value);
+                var volume = (next ?? old)!;
+                var attributes = StringMap.Empty.Add("name", volume.Name).Add("node", volume.Hostname);
+                if (old is null || next is null)
+                    Tell("volume", old is null ? "create" : "remove", volume.Name, attributes);
+                else if (old.IsStale != next.IsStale)
+                    Tell("volume", "update", volume.Name, attributes.Add("stale", next.IsStale ? "true" : "false"));
+                if (next is { Warning.Length: > 0 } && next.Warning != old?.Warning)
+                    Tell("volume", "warning", volume.Name, attributes.Add("message", next.Warning));
+            }
             else if (TypeOf(change.Table) is { } type)
             {
                 before.TryFind(change.Table, change.Key, out var old);
@@ -72,7 +84,7 @@ internal static class StoreEvents
         Table.Secrets => "secret",
         Table.Configs => "config",
         Table.Clusters or Table.Revisions or Table.Tasks or Table.Containers or Table.PageTokens or Table.Hooks
-            or Table.ServiceHooks => null,
+            or Table.ServiceHooks or Table.Volumes => null,
     };
 
     private static ImmutableSortedDictionary<string, string> OfTask(ServiceTask task, StateSnapshot state)

@@ -12,7 +12,7 @@ public sealed record Transaction
     /// The newest meaning of the changes that this version knows. Raised with every change of a record in the log, also
     /// by one key, since an older version would skip that key and then hold another state; lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 9;
+    public const int CurrentFormat = 10;
 
     /// <summary>
     /// The lowest that can carry the changes, see <see cref="Formats"/>: a state machine that knows only lower numbers
@@ -91,6 +91,7 @@ public sealed record Change
         PageToken => Table.PageTokens,
         Hook => Table.Hooks,
         ServiceHook => Table.ServiceHooks,
+        Volume => Table.Volumes,
         _ => throw new InvariantException($"no table holds {value.GetType().Name}"),
     };
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Model.Words;
 /// </summary>
 public static class LabelNames
 {
-    // Of a service; what it means for its tasks. Strategy is the cluster's too.
+    // Of a service; what it means for its tasks. Strategy and VolumeFailover are the cluster's too.
     public const string Affinities = "swarmnet.affinities";
     public const string Balance = "swarmnet.balance";
     public const string DependsOn = "swarmnet.depends-on";
@@ -21,6 +21,7 @@ public static class LabelNames
     public const string Strategy = "swarmnet.strategy";
     public const string UpdateCanary = "swarmnet.update-canary";
     public const string UpdateDeadline = "swarmnet.update-deadline";
+    public const string VolumeFailover = "swarmnet.volume-failover";
     public const string VolumesFrom = "swarmnet.volumes-from";
 
     // Beginnings: what is asked, how and when follows.
@@ -66,6 +67,9 @@ public static class LabelNames
 
     /// <summary>Of an engine's network: the id of the cluster's network that it stands for.</summary>
     public const string NetworkId = "swarmnet.network.id";
+
+    /// <summary>On an engine's volume: the id of the cluster's volume.</summary>
+    public const string VolumeId = "swarmnet.volume.id";
 
     /// <summary>
     /// Networks that the container has to join before its start, as JSON. Present when the engine could not take them

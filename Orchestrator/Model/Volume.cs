@@ -1,0 +1,100 @@
+using System.Text;
+using MessagePack;
+
+namespace Orchestrator.Model;
+
+/// <summary>
+/// A named local volume on one node. Most names have one row. Global services, replicas that share a name, resets and
+/// failovers leave several copies, with a row each.
+/// </summary>
+[MessagePackObject]
+public sealed record Volume : IStoreObject
+{
+    [Key(0)] public required string Id { get; init; }
+
+    /// <summary>Every placement updates the row, so that a placement and a removal cannot both be accepted.</summary>
+    [Key(1)] public ObjectMeta Meta { get; init; } = new();
+
+    /// <summary>The source of the mount, with templates expanded.</summary>
+    [Key(2)] public required string Name { get; init; }
+
+    [Key(3)] public required NodeId NodeId { get; init; }
+
+    /// <summary>Identifies the node in messages after the node was removed.</summary>
+    [Key(4)] public string Hostname { get; init; } = "";
+
+    /// <summary>Name in the engine: <see cref="Name"/>, with a suffix if a stale copy there has that name.</summary>
+    [Key(5)] public required string EngineName { get; init; }
+
+    /// <summary>Slots whose data is here, as <c>db.1</c>. By service name, so that they outlive the service.</summary>
+    [Key(6)] public ImmutableArray<string> Slots { get; init; } = [];
+
+    /// <summary>One of several independent copies. Otherwise every task that mounts the name comes here.</summary>
+    [Key(7)] public bool IsPerNode { get; init; }
+
+    /// <summary>Replaced by a reset or a failover. The data is kept until the volume is removed.</summary>
+    [Key(8)] public bool IsStale { get; init; }
+
+    /// <summary>The engine has created it, so an agent must not create it again, empty.</summary>
+    [Key(9)] public bool IsCreated { get; init; }
+
+    /// <summary>The engine's volume has <see cref="Id"/> as a label. Adopted volumes cannot be labelled.</summary>
+    [Key(10)] public bool IsLabelled { get; init; }
+
+    /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
+    [Key(11)] public string Removal { get; init; } = "";
+
+    /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
+    [Key(12)] public string Warning { get; init; } = "";
+
+    public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
+
+    /// <summary>A name is bound to one node at most. Encoded, because volume names are case-sensitive.</summary>
+    public string? UniqueName => IsBound ? Convert.ToHexString(Encoding.UTF8.GetBytes(Name)) : null;
+
+    /// <summary>Tasks may use it.</summary>
+    public bool IsActive => !IsStale && Removal.Length == 0;
+
+    public bool IsBound => IsActive && !IsPerNode;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+/// <summary>A node's report on the named volumes in its engine.</summary>
+[MessagePackObject]
+public sealed record VolumeInventory
+{
+    /// <summary>Keeps a node's description below its size limit.</summary>
+    public const int MaxVolumes = 1000;
+
+    [Key(0)] public ImmutableArray<EngineVolume> Volumes { get; init; } = [];
+
+    /// <summary>Removals that the node has completed or given up.</summary>
+    [Key(1)] public ImmutableArray<VolumeRemovalResult> Removals { get; init; } = [];
+
+    public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
+}
+
+[MessagePackObject]
+public sealed record EngineVolume
+{
+    [Key(0)] public required string Name { get; init; }
+
+    /// <summary>The <see cref="Volume.Id"/> in its label; empty without one.</summary>
+    [Key(1)] public string Id { get; init; } = "";
+
+    /// <inheritdoc cref="VolumeDrivers.IsLocal"/>
+    [Key(2)] public bool IsLocal { get; init; }
+
+    /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>
+    [Key(3)] public uint Fingerprint { get; init; }
+}
+
+[MessagePackObject]
+public sealed record VolumeRemovalResult
+{
+    [Key(0)] public required string Removal { get; init; }
+
+    /// <summary>Empty if the volume is gone.</summary>
+    [Key(1)] public string Error { get; init; } = "";
+}

@@ -1,0 +1,36 @@
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Model;
+
+/// <summary>Classifies a volume by its driver and options.</summary>
+public static class VolumeDrivers
+{
+    private const string Local = "local";
+
+    /// <summary>Engines add it to the name of a plugin that was given without a tag.</summary>
+    private const string DefaultTag = ":latest";
+
+    /// <summary>
+    /// The data is on the node's own disk. Not so for plugins, network file systems and tmpfs. A volume that binds a
+    /// directory may be either, and is treated like a bind mount.
+    /// </summary>
+    public static bool IsLocal(DriverConfig? driver) => driver is null || (NameOf(driver) == Local
+        && driver.Options.GetValueOrDefault("type", "") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs"
+        && !driver.Options.GetValueOrDefault("o", "").Split(',').Any(option => option.Trim() is "bind" or "rbind"));
+
+    /// <summary>Hash of driver and options, which may hold a password; 0 for the defaults.</summary>
+    public static uint Fingerprint(DriverConfig? driver) =>
+        driver is null || (NameOf(driver) == Local && driver.Options.IsEmpty)
+            ? 0
+            : (uint)StableHash.Of(string.Join(
+                '\0', driver.Options.Select(option => $"{option.Key}={option.Value}").Prepend(NameOf(driver))));
+
+    /// <summary>Engines silently ignore the options of a volume that exists already.</summary>
+    public static string OptionsIgnored(string volume, string where) =>
+        $"volume {volume} keeps its previous driver options {where}: Docker does not change an existing volume. To "
+        + "apply the new options, give the volume a new name";
+
+    private static string NameOf(DriverConfig driver) => driver.Name.Length == 0 ? Local
+        : driver.Name.EndsWith(DefaultTag, StringComparison.Ordinal) ? driver.Name[..^DefaultTag.Length]
+        : driver.Name;
+}
