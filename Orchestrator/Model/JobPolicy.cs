@@ -34,6 +34,9 @@ public sealed record JobPolicy
     /// <summary>Name of the zone whose clocks the schedule means; empty for UTC.</summary>
     public string TimeZone { get; private init; } = "";
 
+    /// <inheritdoc cref="ServiceSpec.MatchesEitherDay"/>
+    public bool MatchesEitherDay { get; private init; }
+
     public JobOverlap Overlap { get; private init; }
 
     /// <summary>A run whose moment went by while no manager led is made up for, once.</summary>
@@ -52,6 +55,7 @@ public sealed record JobPolicy
         {
             Schedule = labels.GetValueOrDefault(LabelNames.Schedule, "").Trim(),
             TimeZone = labels.GetValueOrDefault(LabelNames.ScheduleTimeZone, "").Trim(),
+            MatchesEitherDay = spec.MatchesEitherDay,
             Overlap = (JobOverlap)Math.Max(
                 0, Array.IndexOf(Overlaps, labels.GetValueOrDefault(LabelNames.ScheduleOverlap))),
             MakesUpForMissed = labels.GetValueOrDefault(LabelNames.ScheduleMissed) != SkipMissed,

@@ -15,10 +15,28 @@ public sealed class JobSchedule
     /// </summary>
     private static readonly TimeSpan FirstLook = TimeSpan.FromMinutes(1);
 
-    private readonly CronExpression _expression;
+    private static readonly Index DayField = ^3;
+    private static readonly Index WeekdayField = ^1;
+
+    /// <summary>The job is due when any of them matches.</summary>
+    private readonly CronExpression[] _expressions;
     private readonly TimeZoneInfo _zone;
 
-    private JobSchedule(CronExpression expression, TimeZoneInfo zone) => (_expression, _zone) = (expression, zone);
+    private JobSchedule(CronExpression[] expressions, TimeZoneInfo zone) =>
+        (_expressions, _zone) = (expressions, zone);
+
+    /// <summary>Gives a new or changed schedule the meaning of crontab; an unchanged one keeps its meaning.</summary>
+    /// <param name="stored">null for a new service</param>
+    public static ServiceSpec WithMeaning(ServiceSpec spec, ServiceSpec? stored)
+    {
+        var fields = Fields(JobPolicy.Of(spec));
+        return spec with
+        {
+            MatchesEitherDay = stored is not null && fields.SequenceEqual(Fields(JobPolicy.Of(stored)))
+                ? stored.MatchesEitherDay
+                : RestrictsBothDays(fields),
+        };
+    }
 
     /// <param name="problem">says what is wrong, and what to write instead; empty for a job without a schedule</param>
     public static bool TryParse(JobPolicy policy, [NotNullWhen(true)] out JobSchedule? schedule, out string problem)
@@ -35,20 +53,37 @@ public sealed class JobSchedule
         var zone = policy.TimeZone.Length == 0
             ? TimeZoneInfo.Utc
             : TimeZoneInfo.FindSystemTimeZoneById(policy.TimeZone);
-        var fields = policy.Schedule.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length;
-        var format = fields == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
+        var fields = Fields(policy);
+        var format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
         if (!CronExpression.TryParse(policy.Schedule, format, out var expression))
         {
             problem = $"label {LabelNames.Schedule}: '{policy.Schedule}' is no schedule; need minute, hour, day, "
                 + "month and weekday, as in '*/5 * * * *' or '30 2 * * MON', or a word like @daily";
             return false;
         }
-        schedule = new JobSchedule(expression, zone);
+        // Cronos requires both day fields to match, so each gets an expression of its own.
+        var isSplit = policy.MatchesEitherDay && RestrictsBothDays(fields);
+        schedule = new JobSchedule(isSplit ? [Without(DayField), Without(WeekdayField)] : [expression], zone);
         return true;
+
+        CronExpression Without(Index unrestricted)
+        {
+            string[] copy = [.. fields];
+            copy[unrestricted] = "*";
+            return CronExpression.Parse(string.Join(' ', copy), format);
+        }
     }
 
+    private static string[] Fields(JobPolicy policy) =>
+        policy.Schedule.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+
+    /// <summary>As in cron, a field that starts with a star is unrestricted, even <c>*/2</c>.</summary>
+    private static bool RestrictsBothDays(string[] fields) => fields.Length >= FieldsWithSeconds - 1
+        && fields[DayField][0] is not ('*' or '?') && fields[WeekdayField][0] is not ('*' or '?');
+
     /// <returns>null when none is to come, as for the 30th of February</returns>
-    public DateTimeOffset? NextAfter(DateTimeOffset moment) => _expression.GetNextOccurrence(moment, _zone);
+    public DateTimeOffset? NextAfter(DateTimeOffset moment) =>
+        _expressions.Min(expression => expression.GetNextOccurrence(moment, _zone));
 
     /// <returns>the last moment after <paramref name="from"/> and up to <paramref name="to"/>; null when there is none
     /// </returns>
