@@ -160,5 +160,6 @@ public sealed class NamesAnswerTests
     private static DnsAnswer Answer(string asker, byte[] message) => DnsMessages.Read(Decide(asker, message).Reply!);
 
     private static NamesDecision Decide(string asker, byte[] message, bool isStream = false, Chance? chance = null) =>
-        NamesAnswer.Decide(Table, IPAddress.Parse(asker), message, isStream, chance ?? new Chance(() => 0));
+        NamesAnswer.Decide(
+            DnsOrigin.Of(Table, IPAddress.Parse(asker), _ => null), message, isStream, chance ?? new Chance(() => 0));
 }

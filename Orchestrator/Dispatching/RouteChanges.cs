@@ -70,6 +70,8 @@ internal sealed class RouteChanges
             && before.NodeId == after.NodeId
             && before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
             && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
+            && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
+            && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
             && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan()))
             return;
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Store;
 
@@ -142,6 +143,8 @@ internal sealed record RouteTable
                 Id = new TaskId(container.Endpoint),
                 Node = state.Node(container.NodeId)!.Number,
                 Addresses = [container.Address],
+                Name = container.Names.FirstOrDefault(""),
+                Aliases = [.. container.Names.Skip(1)],
                 Serves = true,
             }
             : null;
@@ -163,5 +166,6 @@ internal sealed record RouteTable
         ForeignDriver = network.Spec.Driver == NetworkSpec.Overlay ? "" : network.Spec.Driver,
         ConfigFrom = network.Spec.ConfigFrom,
         Options = network.Spec.Options,
+        Stack = network.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
     };
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
@@ -65,6 +66,11 @@ internal sealed record ServiceRoutes
                 Name = state.NameOf(task),
                 Node = node.Number,
                 Addresses = task.Addresses,
+                Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
+                IsWanted = IsWanted(task),
+                Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
+                HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
+                    joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
                 Serves = Serves(task),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
@@ -91,6 +97,8 @@ internal sealed record ServiceRoutes
     /// <summary>New connections may go to it.</summary>
     public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete;
 
+    public static bool IsWanted(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
+
     private static RoutedService? RowOf(StateSnapshot state, Service service)
     {
         var networks = state.NetworksOf(service.Spec);
@@ -103,6 +111,8 @@ internal sealed record ServiceRoutes
             Endpoints = [.. networks.Select(network => EndpointOf(service, network))],
             Ports = service.IngressPorts,
             BySource = Balancing.IsBySource(service.Spec),
+            Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
+            PublishesNotReady = NotReadyTasks.ArePublished(service.Spec),
         };
     }
 
@@ -133,6 +143,7 @@ internal sealed record ServiceRoutes
 
     private static bool SaysSame(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
+        && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
         && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan());
 

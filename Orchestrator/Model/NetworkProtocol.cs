@@ -97,6 +97,9 @@ public sealed record RoutedNetwork
     /// Names stand for IPv4 addresses only: nobody asked for IPv6, which is there for clients of published ports.
     /// </summary>
     [Key(14)] public bool HidesIpv6 { get; init; }
+
+    /// <summary>The stack that created it; empty when none did.</summary>
+    [Key(15)] public string Stack { get; init; } = "";
 }
 
 /// <summary>
@@ -118,6 +121,12 @@ public sealed record RoutedService
 
     /// <summary>A client stays at its task.</summary>
     [Key(4)] public bool BySource { get; init; }
+
+    /// <summary>Its tasks search the networks of this stack first; empty outside of stacks.</summary>
+    [Key(5)] public string Stack { get; init; } = "";
+
+    /// <summary>See <see cref="NotReadyTasks"/>.</summary>
+    [Key(6)] public bool PublishesNotReady { get; init; }
 }
 
 /// <summary>A service on one of its networks.</summary>
@@ -158,6 +167,21 @@ public sealed record RoutedTask
     /// Published ports of its service that lead to another target at this task than the service says; 0: to none.
     /// </summary>
     [Key(6)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
+
+    /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
+    [Key(7)] public ImmutableArray<string> Aliases { get; init; } = [];
+
+    /// <summary>It is to run now, whether it is ready or not.</summary>
+    [Key(8)] public bool IsWanted { get; init; }
+
+    /// <summary>Its own upstream DNS servers.</summary>
+    [Key(9)] public ImmutableArray<string> Nameservers { get; init; } = [];
+
+    /// <summary>It is also on a network of another driver, whose names the engine resolves.</summary>
+    [Key(10)] public bool HasEngineNetwork { get; init; }
+
+    /// <summary>An attached container.</summary>
+    public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }
 
 /// <summary>All that a <see cref="NetworkSet"/> and those before it said is in force on the node.</summary>
@@ -191,6 +215,11 @@ public sealed record AttachRequest
 
     /// <summary>The engine's id of the container's end of the network.</summary>
     [Key(1)] public string Endpoint { get; init; } = "";
+
+    /// <summary>
+    /// See <see cref="AttachedContainer.Names"/>. Sent in a second request: the engine reports them after the join.
+    /// </summary>
+    [Key(2)] public ImmutableArray<string> Names { get; init; } = [];
 }
 
 /// <summary>It has left.</summary>

@@ -144,6 +144,9 @@ public sealed record AttachedContainer : IStoreObject
 
     [Key(3)] public required NetworkAddress Address { get; init; }
 
+    /// <summary>Its DNS names on the network, the container's name first.</summary>
+    [Key(4)] public ImmutableArray<string> Names { get; init; } = [];
+
     public string Key => Endpoint;
 
     public string? UniqueName => null;

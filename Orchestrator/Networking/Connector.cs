@@ -45,6 +45,13 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// <exception cref="NetworkException">it cannot be done</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
+        var redirects = attachments.Where(attachment => attachment.IsGate).Select(gate => programs.RunAsync(
+            $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(gate.Address, gate.Gateway), ct));
+        await Task.WhenAll([MakeAllAsync(task, pid, attachments, ct), .. redirects]);
+    }
+
+    private async Task MakeAllAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
+    {
         foreach (var (place, attachment) in attachments.Index())
         {
             var pair = NetworkPair.OfProcess(task, place, pid, attachment);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -6,7 +7,8 @@ using Orchestrator.Primitives;
 
 namespace Orchestrator.Networking;
 
-/// <summary>Asks the host's own name servers, from the host's network: they may be on its loopback.</summary>
+/// <summary>Sends queries to upstream servers.</summary>
+/// <param name="servers">the host's own</param>
 internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Chance chance, TimeProvider time)
 {
     private const int LongestReply = 4096;
@@ -24,20 +26,67 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>Then the next one is asked too; the answer of the one before still counts.</summary>
     internal static readonly TimeSpan Turn = TimeSpan.FromSeconds(0.7);
 
-    /// <summary>Answered last: asked first, so that one that is down costs its turn once.</summary>
-    private volatile IPEndPoint? _best;
+    /// <summary>The engine tries three servers, for four seconds each.</summary>
+    private static readonly TimeSpan EnginePatience = TimeSpan.FromSeconds(12);
 
+    /// <summary>After that the host's first server is first again: it may know names that the others do not.</summary>
+    internal static readonly TimeSpan PreferenceLifetime = TimeSpan.FromSeconds(30);
+
+    /// <summary>Open queries that were sent from a client's namespace.</summary>
+    private readonly ConcurrentDictionary<(int Id, string Name), bool> _sent = new();
+
+    /// <summary>Answered last: asked first, so that one that is down does not delay every query.</summary>
+    private volatile Preference? _best;
+
+    /// <summary>Queries the host's servers, from the host's network: they may be on its loopback.</summary>
     /// <returns>the answer as it came, for the message as it was asked</returns>
-    internal async Task<byte[]> AskAsync(DnsQuery query, bool isStream, CancellationToken ct)
+    internal Task<byte[]> AskAsync(DnsQuery query, bool isStream, CancellationToken ct)
+    {
+        var best = _best is { } last && time.GetElapsedTime(last.Since) < PreferenceLifetime ? last.Server : null;
+        return AskInTurnAsync(
+            [.. servers.Current.OrderByDescending(server => server.Equals(best))], query, AskOneAsync, ct);
+
+        async Task<byte[]?> AskOneAsync(IPEndPoint server, CancellationToken token)
+        {
+            var reply = await ExchangeAsync(server, space: "", query, isStream, token);
+            if (reply is not null && !server.Equals(best))
+                _best = new Preference(server, time.GetTimestamp());
+            return reply;
+        }
+    }
+
+    /// <param name="space">network namespace from which IPv4 servers are queried; empty: the host's</param>
+    internal Task<byte[]> AskAsync(
+        ImmutableArray<IPEndPoint> given, string space, DnsQuery query, bool isStream, CancellationToken ct) =>
+        AskInTurnAsync(given, query, (server, token) => ExchangeAsync(server, space, query, isStream, token), ct);
+
+    /// <summary>Queries the engine's resolver in a container's network namespace.</summary>
+    /// <returns>null when it does not answer</returns>
+    internal async Task<byte[]?> AskEngineAsync(string space, DnsQuery query, bool isStream, CancellationToken ct)
+    {
+        using var patience = new CancellationTokenSource(EnginePatience, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        var engine = new IPEndPoint(ResolverRedirect.Address, DnsServers.Port);
+        return await ExchangeAsync(engine, space, query, isStream, end.Token);
+    }
+
+    /// <summary>The query is one of this forwarder's own, which has come back.</summary>
+    internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.Number(query.Message.Span, 0), query.Name));
+
+    private async Task<byte[]> AskInTurnAsync(
+        ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> ask,
+        CancellationToken ct)
     {
         using var patience = new CancellationTokenSource(Patience, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
         var asked = new List<Task<byte[]?>>();
         byte[]? refusal = null;
-        var order = Order();
+
+        // Each twice, since a datagram may be lost; no more than there are turns.
+        var order = candidates.Concat(candidates).Take((int)(Patience / Turn)).ToArray();
         foreach (var (place, server) in order.Index())
         {
-            asked.Add(AskAsync(server, query, isStream, end.Token));
+            asked.Add(ask(server, end.Token));
 
             // Nobody comes after the last one: all have the rest of the time.
             var turn = Task.Delay(place + 1 < order.Length ? Turn : Patience, time, end.Token);
@@ -56,24 +105,24 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         return refusal ?? DnsReply.Fail(query.Message.Span, query, DnsReply.Failed);
     }
 
-    /// <summary>Each twice, since a datagram may be lost; no more than there are turns.</summary>
-    private IPEndPoint[] Order()
-    {
-        var best = _best;
-        var order = servers.Current.OrderByDescending(server => server.Equals(best)).ToArray();
-        return [.. order.Concat(order).Take((int)(Patience / Turn))];
-    }
-
     /// <returns>null when it does not answer</returns>
-    private async Task<byte[]?> AskAsync(IPEndPoint server, DnsQuery query, bool isStream, CancellationToken ct)
+    private async Task<byte[]?> ExchangeAsync(
+        IPEndPoint server, string space, DnsQuery query, bool isStream, CancellationToken ct)
     {
         var message = query.Message.ToArray();
         BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)(chance.Next() * (ushort.MaxValue + 1)));
+        var key = (DnsQuery.Number(message, 0), query.Name);
+        var isInside = space.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
+        if (isInside)
+            _sent[key] = true;
         try
         {
-            using var socket = isStream
-                ? new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-                : new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            var type = isStream ? SocketType.Stream : SocketType.Dgram;
+            using var socket = isInside
+                ? SpaceThread.OpenSocket(space, type)
+                : new Socket(server.AddressFamily, type, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
+            if (server.Address.Equals(ResolverRedirect.Address))
+                socket.Bind(new IPEndPoint(ResolverRedirect.Address, 0));
             await socket.ConnectAsync(server, ct);
             if (isStream)
                 await DnsStream.WriteAsync(socket, message, ct);
@@ -87,16 +136,20 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             while (reply is not null && !Fits(reply, message, query));
             if (reply is null)
                 return null;
-            _best = server;
 
             // Who asked compares the name letter by letter, and some servers answer in small ones.
             query.Message.Span[..2].CopyTo(reply);
             query.Question.CopyTo(reply.AsSpan(DnsQuery.HeaderBytes));
             return reply;
         }
-        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
+        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException or NetworkException)
         {
             return null;
+        }
+        finally
+        {
+            if (isInside)
+                _sent.TryRemove(key, out _);
         }
     }
 
@@ -116,4 +169,6 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         && Ascii.EqualsIgnoreCase(answered.Question[..^4], query.Question[..^4]);
 
     private static int Reason(byte[] reply) => reply[3] & ReasonBits;
+
+    private sealed record Preference(IPEndPoint Server, long Since);
 }

@@ -4,9 +4,10 @@ using Orchestrator.Primitives;
 
 namespace Orchestrator.Networking;
 
-/// <summary>Answers what tasks ask: by the cluster's names, or with what the host's name servers say.</summary>
+/// <summary>Answers what tasks ask: by the cluster's names, or with what upstream servers say.</summary>
 internal sealed class DnsServer(
-    HelperFile<NameTable> names, DnsForwarder forwarder, HelperWork work, Chance chance, TimeProvider time)
+    HelperFile<NameTable> names, ClientNamespaces namespaces, DnsUpstreams upstreams, HelperWork work, Chance chance,
+    TimeProvider time)
 {
     private const int LongestQuery = 4096;
 
@@ -40,11 +41,12 @@ internal sealed class DnsServer(
         {
             var asker = (IPEndPoint)received.RemoteEndPoint;
             var message = buffer[..received.ReceivedBytes];
-            var decision = NamesAnswer.Decide(names.Current, asker.Address, message, isStream: false, chance);
+            var origin = DnsOrigin.Of(names.Current, asker.Address, namespaces.Find);
+            var decision = NamesAnswer.Decide(origin, message, isStream: false, chance);
             if (decision.Reply is { } reply)
                 work.Begin(SendAsync(socket, asker, reply));
             else if (decision.Elsewhere is { } query)
-                Begin(asker.Address, () => ForwardAsync(socket, asker, query));
+                Begin(asker.Address, () => ForwardAsync(socket, asker, origin, query));
         }
     }
 
@@ -78,9 +80,10 @@ internal sealed class DnsServer(
                 using var idle = new CancellationTokenSource(Idle, time);
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
-                var decision = NamesAnswer.Decide(names.Current, asker, message, isStream: true, chance);
+                var origin = DnsOrigin.Of(names.Current, asker, namespaces.Find);
+                var decision = NamesAnswer.Decide(origin, message, isStream: true, chance);
                 var reply = decision.Elsewhere is { } query
-                    ? await forwarder.AskAsync(query, isStream: true, CancellationToken.None)
+                    ? await upstreams.AskAsync(origin, query, isStream: true, CancellationToken.None)
                     : decision.Reply;
                 if (reply is null)
                     return;
@@ -90,8 +93,9 @@ internal sealed class DnsServer(
             while (!ct.IsCancellationRequested);
     }
 
-    private async Task ForwardAsync(Socket socket, IPEndPoint asker, DnsQuery query) =>
-        await SendAsync(socket, asker, await forwarder.AskAsync(query, isStream: false, CancellationToken.None));
+    private async Task ForwardAsync(Socket socket, IPEndPoint asker, DnsOrigin origin, DnsQuery query) =>
+        await SendAsync(
+            socket, asker, await upstreams.AskAsync(origin, query, isStream: false, CancellationToken.None));
 
     private static async Task SendAsync(Socket socket, IPEndPoint asker, byte[] reply) =>
         await socket.SendToAsync(reply, SocketFlags.None, asker);

@@ -9,21 +9,19 @@ internal static class DnsServers
     /// <summary>The C library asks no more either.</summary>
     private const int Most = 3;
 
-    private const int Port = 53;
+    internal const int Port = 53;
 
     /// <summary>Without a line in the file it is the one on the host itself.</summary>
     internal static ImmutableArray<IPEndPoint> Default { get; } = [new IPEndPoint(IPAddress.Loopback, Port)];
 
-    internal static ImmutableArray<IPEndPoint> Read(Stream file)
-    {
-        using var reader = new StreamReader(file);
-        var servers = new List<IPEndPoint>();
-        while (reader.ReadLine() is { } line)
-            if (line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is ["nameserver", var text, ..]
-                && IPAddress.TryParse(text, out var server))
-                servers.Add(new IPEndPoint(server, Port));
-        return servers.Count == 0 ? Default : [.. servers.Take(Most)];
-    }
+    internal static ImmutableArray<IPEndPoint> Read(Stream file) =>
+        Parse(HostDns.ReadResolver(file).Nameservers) is { IsEmpty: false } servers ? servers : Default;
+
+    internal static ImmutableArray<IPEndPoint> Parse(IEnumerable<string> addresses) =>
+    [
+        .. addresses.Select(text => IPAddress.TryParse(text, out var server) ? new IPEndPoint(server, Port) : null)
+            .OfType<IPEndPoint>().Take(Most),
+    ];
 
     /// <summary>Name servers that are asked over the network, for <c>nft -f</c> in the router.</summary>
     /// <param name="path">of the host's resolv.conf; a host without one has none</param>

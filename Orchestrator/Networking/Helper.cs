@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Networking;
@@ -65,7 +66,11 @@ public sealed class Helper
         var names = new HelperFile<NameTable>(_options.NamesFile, new NameTable(), NameTable.Read, _log);
         var servers = new HelperFile<ImmutableArray<IPEndPoint>>(
             _options.Resolvers, DnsServers.Default, DnsServers.Read, _log);
-        var dns = new DnsServer(names, new DnsForwarder(servers, chance, _time), _work, chance, _time);
+        var engine = _options.Plugin.Length > 0
+            ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
+            : null;
+        var upstreams = new DnsUpstreams(new DnsForwarder(servers, chance, _time), engine);
+        var dns = new DnsServer(names, new ClientNamespaces(_options.NamesFile), upstreams, _work, chance, _time);
         using var connector = new Connector(
             new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
         using (var datagrams = HelperSockets.OpenNames(_options.Router, SocketType.Dgram))
@@ -111,6 +116,8 @@ public sealed class Helper
             && (there == _self || (there is null && File.Exists(_options.RecordFile))));
     }
 
-    private PluginCalls Calls(Connector connector, HelperFile<NameTable> names) =>
-        new(connector, names, new PluginGuests(_options.GuestSocket, _time), _work, _log);
+    private PluginCalls Calls(Connector connector, HelperFile<NameTable> names) => new(
+        connector, names, new PluginGuests(_options.GuestSocket, _time),
+        new ContainerResolvers(new NetworkPrograms(_time), new ClientNamespaces(_options.NamesFile), _work, _time),
+        _work, _log);
 }

@@ -54,7 +54,11 @@ public interface INodeNetwork
 
 /// <summary>A task that is to join networks.</summary>
 /// <param name="Dns">what the service asks for beside the cluster's names</param>
-public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> Networks, DnsConfig? Dns);
+public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> Networks, DnsConfig? Dns)
+{
+    /// <summary>An attached container; <see cref="Task"/> is the id of its endpoint.</summary>
+    public bool IsGuest { get; init; }
+}
 
 /// <summary>What its runtime is told of it.</summary>
 /// <param name="Attachments">

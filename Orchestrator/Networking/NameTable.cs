@@ -9,8 +9,11 @@ namespace Orchestrator.Networking;
 /// </summary>
 public sealed record NameTable
 {
-    /// <summary>By the address of a task: the networks that it is on, by number, as texts.</summary>
+    /// <summary>By the address of a task: the networks that it is on, by number, in search order.</summary>
     public Dictionary<string, int[]> Askers { get; init; } = [];
+
+    /// <summary>By address: askers for which the host's name servers are not the upstream servers.</summary>
+    public Dictionary<string, DnsClient> Clients { get; set; } = [];
 
     /// <summary>By a network's number.</summary>
     public Dictionary<int, NamedNetwork> Networks { get; init; } = [];
@@ -28,6 +31,12 @@ public sealed record NameTable
         }
     }
 }
+
+/// <summary>Where an asker's queries for names outside the cluster go.</summary>
+/// <param name="Servers">the service's <c>--dns</c> addresses</param>
+/// <param name="AsksEngine">the engine's resolver is first: it knows names on the engine's own networks</param>
+/// <param name="IsGuest">an attached container</param>
+public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
 /// <summary>The names of one network.</summary>
 public sealed record NamedNetwork

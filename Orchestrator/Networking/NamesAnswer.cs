@@ -15,10 +15,8 @@ internal static class NamesAnswer
 
     private const int AnyType = 255;
 
-    /// <param name="asker">address of the task that asks</param>
     /// <param name="isStream">over TCP, where an answer may have any length</param>
-    internal static NamesDecision Decide(
-        NameTable table, IPAddress asker, ReadOnlyMemory<byte> message, bool isStream, Chance chance)
+    internal static NamesDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Chance chance)
     {
         var bytes = message.Span;
         if (bytes.Length < DnsQuery.HeaderBytes || DnsQuery.IsReply(bytes))
@@ -28,14 +26,12 @@ internal static class NamesAnswer
         if (DnsQuery.Parse(message) is not { } query)
             return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.Malformed), null);
 
-        var networks = table.Askers.GetValueOrDefault(asker.ToString(), [])
-            .Select(number => table.Networks.GetValueOrDefault(number)).OfType<NamedNetwork>().ToArray();
-        if (query.IsInternet && query.Name.Length > 0 && Records(networks, query, chance) is { } records)
+        if (query.IsInternet && query.Name.Length > 0 && Records(origin.Networks, query, chance) is { } records)
             return new NamesDecision(
                 DnsReply.Answer(query, records, isStream ? ushort.MaxValue : query.Room), null);
 
-        // Names can carry data out of an internal network; and of an unknown asker nobody knows where it is.
-        return networks.All(network => network.Internal)
+        // From an internal network, only servers that the client reaches itself may be queried.
+        return origin is { IsInternal: true, Namespace: null }
             ? new NamesDecision(DnsReply.Fail(bytes, query, DnsReply.Refused), null)
             : new NamesDecision(null, query);
     }
@@ -105,5 +101,5 @@ internal static class NamesAnswer
 
 /// <summary>What to do with a message; nothing, when both are null.</summary>
 /// <param name="Reply">the cluster knows</param>
-/// <param name="Elsewhere">the host's name servers may know</param>
+/// <param name="Elsewhere">an upstream server may know</param>
 internal readonly record struct NamesDecision(byte[]? Reply, DnsQuery? Elsewhere);

@@ -30,6 +30,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Signal _keep;
     private readonly Signal _hurry;
     private readonly ViewFile _saved;
+    private readonly ClientNamespaces _namespaces;
     private readonly SemaphoreSlim _working = new(1);
     private readonly SemaphoreSlim _keeping = new(1);
     private readonly Lock _gate = new();
@@ -53,6 +54,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _programs = new NetworkPrograms(time);
         (_signal, _keep, _hurry) = (new Signal(time), new Signal(time), new Signal(time));
         _saved = new ViewFile(Path.Combine(settings.Directory, "view"));
+        _namespaces = new ClientNamespaces(settings.NamesFile);
         _description = new NodeNetworking
         {
             DataAddress = settings.DataAddress,
@@ -128,12 +130,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
     {
         var work = _work ?? throw new NetworkException("the networks of this host are not ready yet");
-        await work.Connector.JoinAsync(
-            task, pid,
-            [
-                .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
-                    ?? throw new NetworkException($"'{text}' says of no network how it is joined")),
-            ], ct);
+        ImmutableArray<Attachment> joins =
+        [
+            .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
+                ?? throw new NetworkException($"'{text}' says of no network how it is joined")),
+        ];
+        await work.Connector.JoinAsync(task, pid, joins, ct);
+        RoutedTask? routed;
+        lock (_gate)
+            routed = _wishes.View.Tasks.GetValueOrDefault(task.Value);
+        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } gate)
+            OnDisk(() => _namespaces.Add(task.Value, gate.Address, $"/proc/{pid}/ns/net"));
     }
 
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
@@ -145,6 +152,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             if (ResolverPath(task) is var resolver && File.Exists(resolver))
                 File.Delete(resolver);
+            _namespaces.Remove(task.Value);
         });
         if (_work is { } work)
             await work.Connector.LeaveAsync(task, ct);
@@ -167,6 +175,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                     return;
                 _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
                 await _work.RemoveAsync(ct);
+                OnDisk(_namespaces.Clear);
             }
             finally
             {
@@ -412,7 +421,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private string WriteResolver(TaskNetworks task)
     {
-        var text = TaskAttachments.ResolverText(task);
+        var text = task.IsGuest ? "" : TaskAttachments.ResolverText(task, HostDns.Load(_settings));
         if (text.Length == 0)
             return "";
         var path = ResolverPath(task.Task);

@@ -11,7 +11,8 @@ namespace Orchestrator.Networking;
 /// </summary>
 /// <param name="work">takes what the engine need not wait for: it stops no container meanwhile</param>
 internal sealed class PluginCalls(
-    Connector connector, HelperFile<NameTable> names, PluginGuests guests, HelperWork work, HelperLog log)
+    Connector connector, HelperFile<NameTable> names, PluginGuests guests, ContainerResolvers resolvers,
+    HelperWork work, HelperLog log)
 {
     /// <summary>The daemon starts a container again whose engine passed this on.</summary>
     private const string TryAgain = "swarmnet: try again: ";
@@ -33,7 +34,7 @@ internal sealed class PluginCalls(
         {
             return Refuse(e.Message);
         }
-        catch (NetworkException e)
+        catch (Exception e) when (e is NetworkException or IOException)
         {
             return Refuse(TryAgain + e.Message);
         }
@@ -61,9 +62,10 @@ internal sealed class PluginCalls(
             case "/NetworkDriver.CreateEndpoint":
                 return await CreateEndpointAsync(Body(request), ct);
             case "/NetworkDriver.Join":
-                return await JoinAsync(Endpoint(Body(request)), ct);
+                return await JoinAsync(Body(request), ct);
             case "/NetworkDriver.DeleteEndpoint":
                 var endpoint = Endpoint(Body(request));
+                await resolvers.LeaveAsync(endpoint, ct);
                 await connector.LeaveAsync(endpoint, ct);
                 work.Begin(guests.LeaveAsync(endpoint));
                 return [];
@@ -124,10 +126,15 @@ internal sealed class PluginCalls(
         return attachment;
     }
 
-    private async Task<JsonObject> JoinAsync(string endpoint, CancellationToken ct)
+    private async Task<JsonObject> JoinAsync(JsonElement call, CancellationToken ct)
     {
+        var endpoint = Endpoint(call);
         if (await connector.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {NetworkPair.OuterName(endpoint)} is gone");
+        var origin = DnsOrigin.Of(names.Current, attachment.Address, _ => null);
+        if (attachment.IsGate && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
+            await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
+
         List<JsonNode> routes =
         [
             Route($"{attachment.Gateway}/32", OnLink),
@@ -147,7 +154,12 @@ internal sealed class PluginCalls(
             },
             ["StaticRoutes"] = new JsonArray([.. routes]),
         };
-        if (!attachment.IsGate)
+
+        // The engine publishes ports through the network with the default route only. Without a gateway from us it
+        // keeps the container's bridge for that, or adds docker_gwbridge, as it does in Swarm mode.
+        if (origin.Client is { IsGuest: true })
+            answer["DisableGatewayService"] = origin.IsInternal;
+        else if (!attachment.IsGate)
             answer["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
         else
         {

@@ -52,8 +52,9 @@ internal sealed class PluginGuests(string socket, TimeProvider time)
                 + "start it (systemctl start swarmnet) and try again", e);
         }
 
+        // The engine stores the text. The driver's name in it tells the daemon which containers to start again.
         if (answer.Error.Length > 0)
-            throw new PluginException(answer.Error);
+            throw new PluginException($"swarmnet: {answer.Error}");
         return Attachment.Parse(answer.Attachment)
             ?? throw new PluginException($"swarmnet's daemon answered '{answer.Attachment}', which is no address");
     }

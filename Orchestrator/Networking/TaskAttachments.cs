@@ -6,9 +6,6 @@ namespace Orchestrator.Networking;
 /// <summary>What a task's runtime is told, so that the task joins its networks.</summary>
 internal static class TaskAttachments
 {
-    /// <summary>More name servers than these are not asked by most C libraries.</summary>
-    private const int MostNameservers = 3;
-
     /// <param name="mtu">longest packet that its networks carry</param>
     /// <param name="hasIpv6">the kernel takes addresses of IPv6</param>
     /// <returns>an <see cref="Attachment"/> a network, as text; empty for one that the engine carries itself</returns>
@@ -26,23 +23,23 @@ internal static class TaskAttachments
     }
 
     /// <summary>
-    /// Names are asked of the gateway. Without a search domain, host names with a dot would make one.
+    /// The gateway is the only server: it forwards to the service's own. Without a search domain, host names with a dot
+    /// would make one.
     /// </summary>
     /// <returns>empty when only the engine's networks are joined</returns>
-    internal static string ResolverText(TaskNetworks task)
+    internal static string ResolverText(TaskNetworks task, DnsConfig host)
     {
         if (GateOf(task) is not { } gate)
             return "";
-        var dns = task.Dns ?? new DnsConfig();
+
+        // On an internal network the host's domains are refused, and some resolvers give up at the first refusal.
+        var dns = HostDns.Override(gate.Network.Internal ? host with { Search = [] } : host, task.Dns);
         var options = dns.Options.Any(option => option.StartsWith("ndots:", StringComparison.Ordinal))
             ? dns.Options
             : dns.Options.Insert(0, "ndots:0");
-        var nameservers = dns.Nameservers.Where(text => IPAddress.TryParse(text, out _))
-            .Prepend(gate.Network.Gateway).Take(MostNameservers);
-        var text = string.Concat(nameservers.Select(server => $"nameserver {server}\n"))
+        return $"nameserver {gate.Network.Gateway}\n"
             + $"search {(dns.Search.IsEmpty ? "." : string.Join(' ', dns.Search))}\n"
             + $"options {string.Join(' ', options)}\n";
-        return text;
     }
 
     /// <summary>

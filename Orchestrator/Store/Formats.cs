@@ -62,6 +62,7 @@ public static class Formats
 
     private static bool NeedsFormat10(IStoreObject? value) => value switch
     {
+        AttachedContainer container => !container.Names.IsEmpty,
         Node { Description.Volumes: not null } => true,
         _ => false,
     };

@@ -74,7 +74,7 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
         var request = new AttachRequest { Network = network.Id, Endpoint = endpoint };
         var assigned = await AskAsync((client, manager) => client.AttachAsync(manager, agent.Identity, request, ct));
         _joined[endpoint] = true;
-        var task = new TaskNetworks(new TaskId(endpoint), [assigned], Dns: null);
+        var task = new TaskNetworks(new TaskId(endpoint), [assigned], Dns: null) { IsGuest = true };
         return (await agent.Network.PrepareAsync(task, ct)).Attachments[0];
     }
 

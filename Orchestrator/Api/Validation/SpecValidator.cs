@@ -38,6 +38,7 @@ internal static class SpecValidator
         if ((Priority.ProblemOf(spec.Labels) ?? Strategies.ProblemOf(spec.Labels) ?? Balancing.ProblemOf(spec)
             ?? Pulling.ProblemOf(spec) ?? UpdateDeadline.ProblemOf(spec) ?? UpdateCanary.ProblemOf(spec)
             ?? JobPolicy.ProblemOf(spec) ?? StartOrder.ProblemOf(spec) ?? Draining.ProblemOf(spec)
+            ?? NotReadyTasks.ProblemOf(spec)
             ?? Rescheduling.ProblemOf(spec) ?? Probing.ProblemOf(spec) ?? Exclusiveness.ProblemOf(spec)) is { } problem)
             throw ApiException.Bad(problem);
         if (!JobSchedule.TryParse(JobPolicy.Of(spec), out _, out var schedule) && schedule.Length > 0)

@@ -43,6 +43,7 @@ internal static class PlacementFlags
         Flag.Text("--log-driver", "Log driver of the containers"),
         Flag.List("--log-opt", "Option of the log driver, key=value"),
         Flag.Text("--endpoint-mode", "What its name stands for: one address (vip) or all tasks (dnsrr; default vip)"),
+        Flag.Switch("--publish-not-ready", "List tasks in DNS (tasks.NAME, dnsrr) before they are ready"),
         Flag.Text("--balance", "source: a client stays at its task (default roundrobin)", "roundrobin|source"),
     ];
 
@@ -60,6 +61,9 @@ internal static class PlacementFlags
                 spec.Labels, $"{LabelNames.Preempt}={(run.IsOn("--preempt") ? "true" : "false")}");
         if (run.Choice("--rebalance", Rebalancing) is { } rebalance)
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Rebalance}={rebalance}");
+        if (run.Has("--publish-not-ready"))
+            spec.Labels = KeyValues.With(
+                spec.Labels, $"{LabelNames.PublishNotReady}={(run.IsOn("--publish-not-ready") ? "true" : "false")}");
         if (run.Choice("--balance", Balancing) is { } balance)
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Balance}={balance}");
         if (run.Count("--max-unavailable") is { } most)

@@ -15,6 +15,7 @@ public static class LabelNames
     public const string NetworkFrom = "swarmnet.network-from";
     public const string Preempt = "swarmnet.preempt";
     public const string Priority = "swarmnet.priority";
+    public const string PublishNotReady = "swarmnet.publish-not-ready";
     public const string Pull = "swarmnet.pull";
     public const string Rebalance = "swarmnet.rebalance";
     public const string Reschedule = "swarmnet.reschedule";

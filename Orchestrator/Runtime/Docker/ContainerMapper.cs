@@ -13,6 +13,7 @@ internal static class ContainerMapper
     private static readonly Version ManyNetworksApi = new(1, 44);
 
     private const string ResolverPath = "/etc/resolv.conf";
+    private const string GatewayWord = "gw@";
 
     /// <exception cref="RuntimeException">Rejected: the engine is too old for what the task needs</exception>
     public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api)
@@ -113,7 +114,7 @@ internal static class ContainerMapper
     private static Engine.HostConfig Host(RuntimeTask task, Version api)
     {
         var spec = task.Container;
-        var dns = task.ResolverFile.Length == 0 ? spec.Dns : null; // else that file has them
+        var dns = task.ResolverFile.Length == 0 ? spec.Dns : GatewayDns(task);
         return new Engine.HostConfig
         {
             Memory = task.Limits.MemoryBytes,
@@ -143,6 +144,21 @@ internal static class ContainerMapper
             LogConfig = Map(task.LogDriver),
         };
     }
+
+    /// <summary>
+    /// For queries that reach the engine's resolver. Every engine version queries an explicit server from within the
+    /// container. The option replaces the host's: with <c>ndots</c> the engine would not forward names without a dot.
+    /// </summary>
+    private static DnsConfig? GatewayDns(RuntimeTask task) => SharesNetwork(task) ? null : new DnsConfig
+    {
+        Nameservers =
+        [
+            .. task.Networks.SelectMany(network => network.Attachment.Split(' '))
+                .Where(word => word.StartsWith(GatewayWord, StringComparison.Ordinal))
+                .Select(word => word[GatewayWord.Length..]).Take(1),
+        ],
+        Options = ["edns0"],
+    };
 
     /// <summary>
     /// Mounted, it goes past the engine's own resolver. <c>z</c> lets containers read it where SELinux guards files. A

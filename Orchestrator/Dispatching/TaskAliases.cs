@@ -1,0 +1,40 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Templating;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Dispatching;
+
+/// <summary>The DNS names that an engine would register for a task's container. Pure.</summary>
+internal static class TaskAliases
+{
+    /// <summary>The short container id is also the default host name.</summary>
+    private const int ShortId = 12;
+
+    public static ImmutableArray<string> Of(ServiceTask task, ServiceSpec spec, Node node)
+    {
+        ImmutableArray<string> names = task.Status.Container?.ContainerId is { Length: >= ShortId } id
+            ? [id[..ShortId]]
+            : [];
+        return Hostname(task, spec, node) is { Length: > 0 } hostname ? names.Add(hostname) : names;
+    }
+
+    private static string Hostname(ServiceTask task, ServiceSpec spec, Node node)
+    {
+        var template = spec.Template.Container.Hostname;
+        if (!template.Contains('{'))
+            return template;
+        var assignment = new Assignment
+        {
+            TaskId = task.Id, ServiceId = task.ServiceId, ServiceName = spec.Name, ServiceLabels = spec.Labels,
+            Slot = task.Slot, NodeId = node.Id, Desired = task.Desired, Template = spec.Template,
+        };
+        try
+        {
+            return TemplateExpander.Expand(template, TemplateContext.Of(assignment, node.Description));
+        }
+        catch (TemplateException)
+        {
+            return ""; // the agent rejects the task with this error
+        }
+    }
+}
