@@ -39,6 +39,7 @@ internal static class ServiceWrites
         if (spec.Name.Length == 0)
             spec = spec with { Name = ServiceNames.Of(id.Value) };
         SpecValidator.Check(spec);
+        spec = JobSchedule.WithMeaning(spec, stored: null);
         RequireLevel(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
@@ -61,6 +62,10 @@ internal static class ServiceWrites
         if (spec.Labels.ContainsKey(LabelNames.DependsOn))
             ClusterLevel.Require(
                 manager, Formats.Lifecycle, $"services that start after others (label {LabelNames.DependsOn})");
+        if (spec.MatchesEitherDay)
+            ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
+        if (spec.Template.Container.NoNewPrivileges)
+            ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
         if (!spec.Template.Networks.IsEmpty)
             ClusterLevel.Require(manager, Formats.Networks, "networks of services");
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
@@ -85,10 +90,9 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct)
     {
-        SpecValidator.Check(
-            spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name },
-            Lookups.Service(manager.Store.Current, target.Name).Spec);
-        RequireLevel(manager, spec);
+        var stored = Lookups.Service(manager.Store.Current, target.Name).Spec;
+        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
+        RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
         return ReplaceAsync(manager, target, (_, old) => Changed(old, spec) with
         {
             RegistryAuth = authOf(old),
@@ -127,7 +131,7 @@ internal static class ServiceWrites
         ManagerContext manager, Service old, ServiceSpec spec)
     {
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
-        RequireLevel(manager, spec);
+        RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
         var state = manager.Store.Current;
         var changes = Following(state, old, Changed(old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
@@ -183,7 +187,7 @@ internal static class ServiceWrites
             throw ApiException.NotImplemented("renaming services is not supported");
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
-        return old with { Spec = spec with { Name = name } };
+        return old with { Spec = JobSchedule.WithMeaning(spec, old.Spec) with { Name = name } };
     }
 
     private static IEnumerable<Change> Following(
