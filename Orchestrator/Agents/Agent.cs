@@ -40,8 +40,10 @@ public sealed partial class Agent : IDisposable
         _log = context.Loggers.CreateLogger<Agent>();
         var outbox = new StatusOutbox(context.Clock);
         _directory = new ContainerDirectory(context.Runtime, context.Clock);
-        _monitor = new EngineMonitor(
-            context, new EngineEvents { Changed = () => _sessions!.Wake(), Recovered = Recover });
+        _monitor = new EngineMonitor(context, new EngineEvents
+        {
+            Changed = () => _sessions!.Wake(), Recovered = Recover, Unavailable = outage => _worker!.Apply(outage),
+        });
         _calls = new RuntimeCalls(context, _directory, () => _monitor.Current);
         var runners = new RunnerTable(context, _calls, new TaskRunnerEvents
         {
@@ -51,7 +53,7 @@ public sealed partial class Agent : IDisposable
         });
         _meter = new TaskMeter(context, runners);
         _ports = new LocalPorts(context.Network, runners.Records);
-        _worker = new Worker(context, runners, outbox, _directory);
+        _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
         _roster = new ManagerRoster(context.Options.Managers, context.Options.HeardManagers);
         _file = new AgentStateFile(
             context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });

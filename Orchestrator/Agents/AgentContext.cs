@@ -21,6 +21,9 @@ public sealed record AgentContext(
     /// <summary>Of the host; not <see cref="Clock"/>, which stands still while the host sleeps.</summary>
     public Func<HostUptime> Uptime { get; init; } = HostUptime.Read;
 
+    public Func<TimeProvider, CancellationToken, Task<bool>> IsHostStopping { get; init; } =
+        HostShutdown.IsInProgressAsync;
+
     internal TaskFileStore Files { get; } = new(Options.MemoryDirectory);
 
     public DateTimeOffset Now => Clock.GetUtcNow();

@@ -18,6 +18,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     private readonly Signal _suspected = new(agent.Clock);
     private readonly Lock _gate = new();
     private bool _hasAsked;
+    private long? _unavailableSince;
     private NodeDescription _current = WithHost(
         new NodeDescription { Runtime = agent.Runtime.Kind, RuntimeError = "the runtime has not answered yet" },
         agent);
@@ -80,10 +81,14 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
         try
         {
             var told = await Timed.RunAsync(agent.Runtime.DescribeAsync, limit, agent.Clock, ct);
+            _unavailableSince = null;
             return WithHost(told, agent) with { Resources = WithGeneric(told.Resources, agent.Options) };
         }
         catch (RuntimeException e)
         {
+            _unavailableSince ??= agent.Clock.GetTimestamp();
+            events.Unavailable(new EngineOutage(
+                agent.Clock.GetElapsedTime(_unavailableSince.Value), e.InnerException is HttpRequestException));
             return before with { RuntimeError = e.Message };
         }
     }
@@ -116,4 +121,7 @@ internal sealed record EngineEvents
 
     /// <summary>The runtime answers again, after it did not.</summary>
     public required Action Recovered { get; init; }
+
+    /// <summary>Called after each request that the runtime failed to answer.</summary>
+    public required Action<EngineOutage> Unavailable { get; init; }
 }

@@ -95,9 +95,16 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         ImmutableArray<ContainerObservation>? listed =
             _unclaimed.Remove(task.TaskId, out var found) ? found : _listed ? [] : null;
+        if (task.Boot.Length == 0)
+            task = task with { Boot = agent.Uptime().Boot };
+        // A listing does not say why a container ended.
+        isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
         var view = TaskProgress.TakeUp(task, listed, isFresh);
         _anyShares |= !task.Assignment.Shared.IsEmpty;
-        var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged });
+        var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
+        {
+            HasStrayPredecessor = HasStrayPredecessor,
+        };
         _runners[task.TaskId] = runner;
         if (!_stop.IsCancellationRequested)
             _work[runner] = WorkAsync(runner, _stop.Token);
@@ -146,6 +153,16 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
                 runner.Retry();
     }
+
+    /// <summary>
+    /// The managers do not wait for a task that they know as ended. Its container may run nevertheless, after
+    /// <c>docker restart</c> or when the node was given up, and is being stopped.
+    /// </summary>
+    private bool HasStrayPredecessor(Assignment task) => WritableMounts.NeedSingleWriter(task.Template.Container, null)
+        && All().Select(runner => runner.View).Any(other =>
+            other.Seen is ContainerFinding.Seen { Container.State: ContainerState.Running }
+            && (other.Task.Dropped || other.Task.Status.State.IsTerminal())
+            && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
 
     private void Remove(TaskRunner runner)
     {

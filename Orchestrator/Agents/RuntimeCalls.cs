@@ -30,7 +30,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     public async Task<ContainerObservation?> MakeAsync(TaskRecord task, Step.Call call, CancellationToken ct)
     {
         if (call is Step.Locate)
-            return (await directory.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId);
+            return (await directory.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
+                ? await Timed.RunAsync(
+                    token => Interruptions.CheckAsync(agent, task, located, token), InspectLimit, agent.Clock, ct)
+                : null;
         if (call is Step.Probe probe)
             return ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null;
         if (call is Step.Drain drain)
@@ -108,7 +111,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 return null;
             case Step.Inspect inspect:
                 return await agent.Runtime.InspectAsync(inspect.ContainerId, ct) is { } found
-                    ? LocalPorts.AddTo(found, task)
+                    ? await Interruptions.CheckAsync(agent, task, LocalPorts.AddTo(found, task), ct)
                     : null;
             default:
                 throw new UnreachableException($"no such call: {call}");

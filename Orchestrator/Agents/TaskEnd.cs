@@ -30,6 +30,8 @@ internal static class TaskEnd
     {
         if (task.Unhealthy)
             return Status(TaskState.Failed, "failed", ended, now) with { Error = IllnessOf(task) };
+        if (ended.Interruption.Length > 0)
+            return Status(TaskState.Failed, "failed", ended, now) with { Error = ended.Interruption };
         return ended.ExitCode == 0
             ? Status(TaskState.Complete, "finished", ended, now)
             : Status(TaskState.Failed, "failed", ended, now) with { Error = Reason(ended) };

@@ -52,6 +52,9 @@ public sealed record TaskRecord
     /// <summary>Why it has to end though the managers want it; empty when it has not.</summary>
     [Key(14)] public string Fenced { get; init; } = "";
 
+    /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
+    [Key(15)] public string Boot { get; init; } = "";
+
     public TaskId TaskId => Assignment.TaskId;
 
     public TimeSpan Grace => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;

@@ -28,6 +28,9 @@ internal sealed class TaskRunner(
 
     public TaskId TaskId { get; } = first.Task.TaskId;
 
+    /// <summary>Checked before the container is started.</summary>
+    public required Func<Assignment, bool> HasStrayPredecessor { get; init; }
+
     public TaskAndContainer View
     {
         get
@@ -53,6 +56,15 @@ internal sealed class TaskRunner(
         _mayGoOn = true;
         return view with { Task = view.Task with { RetryAt = null } };
     });
+
+    /// <summary>Sets a status that was determined without the runtime, unless the task has changed since.</summary>
+    public void Report(TaskRecord basedOn, TaskStatus status)
+    {
+        Update(view => ReferenceEquals(view.Task, basedOn)
+            ? TaskProgress.GiveUp(TaskProgress.Took(view, new Step.Report(status)))
+            : view);
+        _signal.Set();
+    }
 
     /// <summary>Something may have happened to the container.</summary>
     public void Hint()
@@ -99,6 +111,8 @@ internal sealed class TaskRunner(
         var task = Begin(call, giveUp);
         try
         {
+            if (call is Step.Start && HasStrayPredecessor(task.Assignment))
+                throw new RuntimeException(RuntimeFailure.NotYet, "waiting for the previous task's container to stop");
             var found = await calls.MakeAsync(task, call, giveUp.Token);
             Update(view => TaskProgress.Succeed(view, call, found));
         }
@@ -127,6 +141,8 @@ internal sealed class TaskRunner(
     private TaskRecord Begin(Step.Call call, CancellationTokenSource giveUp)
     {
         Update(view => TaskProgress.Begin(view, call));
+        if (call is Step.Start && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
+            Update(view => view with { Task = view.Task with { Boot = boot } });
         lock (_lock)
         {
             _mayGoOn = false;
@@ -179,10 +195,11 @@ internal sealed class TaskRunner(
     {
         if (_view.Task.ContainerId.Length > 0 || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
             _contained.TrySetResult();
-        if (_view.Task.Dropped || _view.Task.Fenced.Length > 0 || _view.Task.Assignment.Desired >= TaskState.Shutdown)
+        var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
+        if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
             _preparing?.CancelSoon();
         // It may wait for its turn, and come when another one runs elsewhere.
-        if (_view.Task.Fenced.Length > 0)
+        if (isOver)
             _starting?.CancelSoon();
     }
 

@@ -30,6 +30,9 @@ internal sealed partial class Worker : IDisposable
         _log = agent.Loggers.CreateLogger<Worker>();
     }
 
+    /// <summary>Called when the runtime does not list its containers.</summary>
+    public Action ListFailed { get; init; } = static () => { };
+
     /// <summary>
     /// Takes up the tasks of an earlier run, with what the runtime says of them now, if it answers soon.
     /// </summary>
@@ -87,6 +90,13 @@ internal sealed partial class Worker : IDisposable
 
         static bool IsWaiting(TaskRecord task) => task is { Status.State: TaskState.Preparing, RetryAt: not null }
             && task.Assignment.Template.Container.NamesFiles;
+    }
+
+    /// <inheritdoc cref="EngineOutage"/>
+    public void Apply(EngineOutage outage)
+    {
+        if (_agent.Runtime is IEngineRuntime engine)
+            outage.Apply(engine, _runners, _agent.Now);
     }
 
     /// <summary>Tells the managers that tasks here take no new connections, until <see cref="Stay"/>.</summary>
@@ -196,6 +206,7 @@ internal sealed partial class Worker : IDisposable
             catch (RuntimeException e)
             {
                 LogSweepFailed(e.Message);
+                ListFailed();
                 await Task.Delay(RetryDelay, _agent.Clock, ct);
             }
         }

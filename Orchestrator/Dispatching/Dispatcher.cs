@@ -60,6 +60,7 @@ public sealed class Dispatcher
         [
             WatchAsync(first, life.Token), SpreadAsync(first, life.Token), _shared.Held.RunAsync(life.Token),
             _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token),
+            new DataPathMonitor(_context, _shared.Nodes).RunAsync(life.Token),
         ];
         try
         {

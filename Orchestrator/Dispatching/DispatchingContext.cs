@@ -22,5 +22,14 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     /// <summary>Of the leadership that all this belongs to.</summary>
     public ulong Term { get; init; }
 
+    /// <summary>Id of this manager's own node; empty when unknown.</summary>
+    public string Self { get; init; } = "";
+
+    /// <summary>
+    /// Takes node numbers, and returns those whose data path responds; null when this host cannot probe.
+    /// </summary>
+    public Func<ImmutableArray<int>, CancellationToken, Task<IReadOnlySet<int>?>> ProbeDataPaths { get; init; } =
+        static (_, _) => Task.FromResult<IReadOnlySet<int>?>(null);
+
     public DateTimeOffset Now => Time.GetUtcNow();
 }

@@ -9,7 +9,7 @@ namespace Orchestrator.Dispatching;
 internal static class NodeChanges
 {
     public const string HeartbeatFailure = "heartbeat failure";
-    public const string Left = "left";
+    public const string Left = NodeStatus.Left;
 
     /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>

@@ -28,6 +28,9 @@ internal sealed record SignsOfLife(IReadOnlyDictionary<string, LastSign> LastSee
 
     /// <summary>Nobody is heard any more but one, and several were: see <see cref="NodeLiveness.Listen"/>.</summary>
     public bool IsAlone { get; init; }
+
+    /// <summary>Id of this manager's own node; empty when unknown.</summary>
+    public string Self { get; init; } = "";
 }
 
 /// <summary>Decides who is suspect, and who counts as down. Pure.</summary>
@@ -48,6 +51,12 @@ internal static class NodeLiveness
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(30);
 
     /// <summary>
+    /// Added to the heartbeat timeout of the manager's own node. That host is evidently up, so only an agent that stays
+    /// broken is a reason to replace its tasks.
+    /// </summary>
+    private static readonly TimeSpan OwnNodeGrace = TimeSpan.FromMinutes(5);
+
+    /// <summary>
     /// When several nodes fall silent together, and nobody is left but this manager's own, it is rather the manager
     /// that was cut off: it doubts itself for a while. As soon as it hears others again, all have the time to be heard
     /// of that they have when it starts. Managers that are several cannot get there: without the others they do not
@@ -59,6 +68,9 @@ internal static class NodeLiveness
         if (signs.LastSeen.Count == 0 && now < signs.StartedAt + Doubt)
             return signs with { ResumedAt = now };
         var silence = state.SilenceLimits.Heartbeat * BeatsOfSilence;
+        // The own agent's heartbeats cross no network. If they are late, this process is too slow to judge others.
+        if (signs.LastSeen.TryGetValue(signs.Self, out var own) && own.At + silence <= now && now < own.At + Doubt)
+            return signs with { ResumedAt = now };
         var (heard, silent) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
@@ -116,6 +128,8 @@ internal static class NodeLiveness
         var mayRestart = signs.LastSeen.TryGetValue(node.Key, out var last) && last.HasHungUp
             && limits.Down < Defaults.DaemonRestart;
         var time = mayRestart ? Defaults.DaemonRestart : limits.Down;
+        if (node.Key == signs.Self)
+            time += OwnNodeGrace;
         return IsSilentFor(signs.IsAlone ? time + Doubt : time, node, signs, now);
     }
 
@@ -151,7 +165,10 @@ internal sealed partial class LivenessLoop(
         var signs = new SignsOfLife(sessions.LastSeen, sessions.Now)
         {
             Former = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
+            Self = context.Self,
         };
+        // Each round judges by the moment at which it was due, so a stall anywhere in the loop is discounted.
+        var now = sessions.Now;
         for (var known = Limits; ;)
         {
             var state = context.Store.Current;
@@ -159,8 +176,8 @@ internal sealed partial class LivenessLoop(
             if (Limits.Down < known.Down)
                 signs = signs with { ResumedAt = sessions.Now };
             known = Limits;
-            signs = NodeLiveness.Listen(state, signs, sessions.Now);
-            var verdict = NodeLiveness.Judge(state, signs, sessions.Now);
+            signs = NodeLiveness.Listen(state, signs, now);
+            var verdict = NodeLiveness.Judge(state, signs, now);
             await Task.WhenAll([
                 .. verdict.Suspects.Select(node => SuspectAsync(node, signs, ct)),
                 .. verdict.Lost.Select(node => ExpireAsync(node, signs, ct)),
@@ -169,7 +186,10 @@ internal sealed partial class LivenessLoop(
             foreach (var gone in sessions.LastSeen.Select(sign => sign.Key).Where(key => !state.Nodes.ContainsKey(key)))
                 sessions.Forget(new NodeId(gone));
             await Looked(ct);
-            var late = await PauseAsync(Limits.Heartbeat, ct);
+            now += await PauseAsync(Limits.Heartbeat, ct);
+            var late = sessions.Now - now;
+            if (late < TimeSpan.Zero)
+                (now, late) = (now + late, TimeSpan.Zero);
             // Each look is a little late, and on a busy host later.
             sessions.StoodStill(late);
             if (late < Limits.Suspect)
@@ -180,15 +200,13 @@ internal sealed partial class LivenessLoop(
     }
 
     /// <summary>Waits for the next look.</summary>
-    /// <returns>how much later than asked for it comes: heartbeats may lie here unread</returns>
+    /// <returns>the intended length of the pause</returns>
     private async Task<TimeSpan> PauseAsync(TimeSpan heartbeat, CancellationToken ct)
     {
         var pause = heartbeat / LooksInHeartbeat;
         pause = pause < LongestPause ? pause : LongestPause;
-        var due = sessions.Now + pause;
         await Task.Delay(pause, context.Time, ct);
-        var late = sessions.Now - due;
-        return late > TimeSpan.Zero ? late : TimeSpan.Zero;
+        return pause;
     }
 
     private async Task SuspectAsync(NodeId id, SignsOfLife signs, CancellationToken ct)

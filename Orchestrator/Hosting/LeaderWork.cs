@@ -7,6 +7,7 @@ using Orchestrator.Dispatching;
 using Orchestrator.Hooks;
 using Orchestrator.Managers;
 using Orchestrator.Model;
+using Orchestrator.Networking;
 using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
@@ -37,6 +38,8 @@ internal sealed class LeaderWork
                 ],
                 Incarnation = node.Status.Membership.Incarnation,
                 Term = leadership.Term,
+                Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
+                ProbeDataPaths = new DataPathProbe(context.Time).RunAsync,
                 IsMember = id => ManagerRecognition.IsMember(node.Status, id),
             },
             context.Logging.CreateLogger<Dispatcher>());

@@ -158,6 +158,12 @@ public sealed record NodeStatus
     /// <summary>When the state was last changed.</summary>
     [Key(3)] public DateTimeOffset Since { get; init; }
 
+    /// <summary>The node is down, and does not respond through the overlay network either.</summary>
+    [Key(4)] public bool IsDataPathDown { get; init; }
+
+    /// <summary>The node stopped its tasks and left the cluster.</summary>
+    public bool HasLeft => State == NodeState.Down && Message.StartsWith(Left, StringComparison.Ordinal);
+
     /// <summary>Silent for so long that it has stopped its exclusive tasks by itself.</summary>
     public bool IsFenced => State == NodeState.Down && Message.EndsWith(Fenced, StringComparison.Ordinal);
 
@@ -168,6 +174,8 @@ public sealed record NodeStatus
     /// Its host has ended the session before it fell silent: exclusive tasks may run there with nobody to stop them.
     /// </summary>
     public bool HasNoDaemon => Message.EndsWith(WithoutDaemon, StringComparison.Ordinal);
+
+    public const string Left = "left";
 
     public const string WithoutDaemon = "its daemon has stopped";
 

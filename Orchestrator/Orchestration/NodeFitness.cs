@@ -50,6 +50,8 @@ internal static class NodeFitness
     /// </summary>
     private static bool MayTakeItsTime(TaskPlan plan, ServiceTask task)
     {
+        if (LeavesLast(plan.State, task))
+            return true;
         if (plan.State.Level < Formats.Lifecycle || task.OnlyNode is not null || task.Status.State != TaskState.Running)
             return false;
         if (task.Eviction is not { } eviction)
@@ -60,6 +62,17 @@ internal static class NodeFitness
         plan.WakeAt(deadline);
         return true;
     }
+
+    /// <summary>
+    /// A global service's task stays on a drained node until the other tasks there have ended, since they may need it.
+    /// The drain deadline limits those tasks, and thereby this one.
+    /// </summary>
+    public static bool LeavesLast(StateSnapshot state, ServiceTask task) =>
+        IsGlobal(task) && task.Status.State == TaskState.Running && IsDrained(state, task) && !IsLost(state, task)
+        && state.TasksOn(task.NodeId!.Value).Values
+            .Any(other => !IsGlobal(other) && other.Status.State.HoldsResources());
+
+    private static bool IsGlobal(ServiceTask task) => task is { OnlyNode: not null, Run: 0 };
 
     /// <summary>Its only node takes no other task now: it is paused, does not answer, or is gone.</summary>
     public static bool IsHeld(StateSnapshot state, ServiceTask task) =>

@@ -69,7 +69,9 @@ internal static class Replacement
     private static void Replace(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
         plan.Desire(task, TaskState.Shutdown);
-        plan.Create(
-            task.Place, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureAt(task) });
+        CreateFor(plan, progress, task, restart);
     }
+
+    internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
+        plan.Create(task.Place, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureAt(task) });
 }

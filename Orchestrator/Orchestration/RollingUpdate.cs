@@ -17,6 +17,9 @@ internal static class RollingUpdate
     /// <summary>After a move that came to nothing; what was in its way seldom goes within a moment.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMinutes(5);
 
+    /// <summary>The end of a removed service's task triggers no other service's reconciliation.</summary>
+    private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
+
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
         ServiceTask[] leaving = [.. plan.Wanted.Where(progress.IsLeaving)];
@@ -28,7 +31,10 @@ internal static class RollingUpdate
         var underWay = plan.Wanted.Where(progress.IsMoving)
             .Concat(leaving.Where(task => !progress.IsOutdated(task)
                 && successors.TryGetValue(task.Place, out var next) && !Runs(next)))
-            .Select(task => task.Place).Distinct().Count();
+            .Select(task => task.Place).Except(HeldResources.SurplusSlots(plan, progress, leaving)).Count();
+        var released = plan.WaitsFor is null
+            ? HeldResources.ToRelease(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
+            : [];
         var room = Math.Min(parallelism - underWay, canary);
         var followed = new HashSet<TaskSlot>();
         // Slots that do not run lose nothing: they go first.
@@ -36,7 +42,10 @@ internal static class RollingUpdate
         {
             if (successors.TryGetValue(task.Place, out var successor))
             {
-                HandOver(plan, progress, task, successor);
+                if (released.Contains(task.Id))
+                    plan.Desire(task, TaskState.Shutdown);
+                else
+                    HandOver(plan, progress, task, successor);
                 continue;
             }
             if (!progress.IsOutdated(task) && progress.StopsFirst(task) && !HasBudget(plan, task))
@@ -57,21 +66,24 @@ internal static class RollingUpdate
     {
         var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(progress, task))
             .Select(task => task.Place).ToHashSet();
+        WriterGate? writers = null;
         foreach (var task in plan.Wanted)
         {
             if (task.Desired != TaskState.Ready || busy.Contains(task.Place) || plan.WaitsFor is not null)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
-            else
+            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Holds(task))
                 plan.Desire(task, task.Goal);
+            else if (task.Status.State == TaskState.Ready)
+                plan.WakeAt(plan.Now + PredecessorPoll);
         }
     }
 
     private static void HandOver(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
     {
         if (successor.Status.State is TaskState.Running or TaskState.Complete
-            || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(plan.State, old, successor)))
+            || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
             plan.Desire(old, TaskState.Shutdown);
         else if (!progress.IsOutdated(old) && !NodeFitness.IsDrained(plan.State, old))
             GiveUpInTime(plan, old, successor);
@@ -98,11 +110,8 @@ internal static class RollingUpdate
             plan.WakeAt(giveUpAt);
     }
 
-    /// <summary>Or there is no room for both: then the old one has to make it, if that is enough.</summary>
-    private static bool IsPrepared(StateSnapshot state, ServiceTask old, ServiceTask successor) =>
-        successor.Status.State is >= TaskState.Ready and <= TaskState.Running
-        || (successor is { NodeId: null, Status.Error.Length: > 0 }
-            && PlacementFit.HasRoomInsteadOf(state, old, successor));
+    private static bool IsPrepared(ServiceTask successor) =>
+        successor.Status.State is >= TaskState.Ready and <= TaskState.Running;
 
     private static RestartRecord Succession(TaskPlan plan, UpdateProgress progress, ServiceTask old) =>
         progress.IsOutdated(old)
@@ -143,6 +152,7 @@ internal sealed class UpdateProgress
     private readonly UpdateStatus? _status;
     private readonly UpToDate _upToDate;
     private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
+    private readonly bool _awaitsJob;
     private bool? _isTried;
 
     /// <summary>
@@ -155,6 +165,7 @@ internal sealed class UpdateProgress
     {
         (_plan, _service, _status) = (plan, service, service.UpdateStatus);
         _upToDate = new UpToDate(plan.State, service);
+        _awaitsJob = UpdateGate.Holds(plan.State, service);
         _stopping = new(() => plan.State.TasksOf(service.Id).Values
             .Where(task => RollingUpdate.IsStopping(plan.State, task))
             .DistinctBy(task => task.Place).ToDictionary(task => task.Place));
@@ -179,7 +190,7 @@ internal sealed class UpdateProgress
     /// While an update is paused, what runs stays; so does what a job has begun, and what has no other node to go to.
     /// </summary>
     public bool IsOutdated(ServiceTask task) =>
-        task.Run == 0 && _status is not { IsPaused: true } && !_upToDate.Is(task)
+        task.Run == 0 && _status is not { IsPaused: true } && !_awaitsJob && !_upToDate.Is(task)
         && !IsHeld(task);
 
     /// <summary>The tasks that take over slots from others that are leaving, as it is at this moment.</summary>
@@ -192,9 +203,14 @@ internal sealed class UpdateProgress
         return successors;
     }
 
+    /// <inheritdoc cref="WritableMounts.NeedSingleWriter"/>
+    public bool IsSingleWriter(ServiceTask task) =>
+        WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template.Container, Policy.Order);
+
     /// <summary>The two of a slot never run together.</summary>
     public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsIn(_service.Spec.Labels)
         || Exclusiveness.IsIn(_plan.State.SpecOf(leaving).Labels)
+        || IsSingleWriter(leaving)
         || UpdateOrder.StopFirst
             == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst));
 
@@ -206,6 +222,7 @@ internal sealed class UpdateProgress
     {
         _ when replaced is { Run: > 0 } =>
             _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
+        { From: { } before } when _awaitsJob => replaced?.Revision ?? before,
         { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
         { State: UpdateState.Updating, Canary: > 0, From: { } before } when replaced is null => before,
         { State: UpdateState.Updating, Canary: > 0 } when replaced is not null => replaced.Revision,

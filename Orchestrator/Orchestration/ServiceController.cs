@@ -29,7 +29,7 @@ public sealed class ServiceController : IController
     {
         Table.Services => [key.Key, .. WaitingFor(new ServiceId(key.Key), now, before)],
         Table.Tasks => Affected(now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id
-            ? [id.Value, .. WaitingFor(id, now, before)]
+            ? [id.Value, .. WaitingFor(id, now, before), .. LeavingAfter(key.Key, now, before)]
             : [],
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters => All(now),
@@ -50,6 +50,14 @@ public sealed class ServiceController : IController
             Meta = task.Meta, Status = task.Status, Grant = task.Grant, Addresses = task.Addresses,
             Restart = task.Restart,
         };
+
+    /// <summary>Global services, when the task has ended on a drained node: theirs may be the last ones.</summary>
+    private IReadOnlyCollection<string> LeavingAfter(string task, StateSnapshot now, StateSnapshot before) =>
+        _index.PerNode.Count > 0 && now.Tasks.GetValueOrDefault(task) is var current
+        && current?.Status.State.IsTerminal() != false
+        && NodeFitness.IsDrained(now, current ?? before.Tasks[task])
+            ? _index.PerNode
+            : [];
 
     private IEnumerable<string> WaitingFor(ServiceId id, StateSnapshot now, StateSnapshot before) =>
         _index.WaitingFor(now.Service(id) ?? before.Service(id));

@@ -24,6 +24,7 @@ public static class ServiceReconciler
         var own = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
         if (!own.IsEmpty)
             return new Decision(own, null);
+        Failover.Apply(plan, progress);
         switch (service.Spec.Mode.Kind)
         {
             case ModeKind.Replicated:

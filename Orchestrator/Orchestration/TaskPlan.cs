@@ -15,6 +15,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>Keys of tasks that a step has made, changed or taken away: all else is as it was stored.</summary>
     private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
 
+    private readonly HashSet<TaskId> _standby = [];
     private ImmutableArray<ServiceTask>? _copy;
     private ImmutableArray<ServiceTask>? _wanted;
     private HashSet<TaskSlot>? _done;
@@ -44,9 +45,9 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>A copy: a step may change the plan while it reads.</summary>
     public ImmutableArray<ServiceTask> Tasks => _copy ??= [.. _tasks.Values];
 
-    /// <summary>Tasks that managers still want: not told to stop.</summary>
+    /// <summary>Tasks that managers still want: not told to stop, and not on standby.</summary>
     public ImmutableArray<ServiceTask> Wanted =>
-        _wanted ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete)];
+        _wanted ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsOnStandby(task))];
 
     /// <summary>
     /// Slots of a job that are done, also those whose task completed when it was told to stop already.
@@ -56,6 +57,15 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         .Select(task => task.Place).ToHashSet();
 
     public ServiceTask? Find(TaskId id) => _tasks.GetValueOrDefault(id.Value);
+
+    /// <summary>Hides the task from <see cref="Wanted"/> without changing it; see <see cref="Failover"/>.</summary>
+    public void PutOnStandby(ServiceTask task)
+    {
+        _standby.Add(task.Id);
+        _wanted = null;
+    }
+
+    public bool IsOnStandby(ServiceTask task) => _standby.Contains(task.Id);
 
     public void Desire(ServiceTask task, TaskState desired)
     {
@@ -107,9 +117,9 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
-        // An exclusive one may find that a task of its slot is still to be stopped.
-        var isFree = restart is null && WaitsFor is null
-            && !(State.Revision(service, revision) is { Spec.Labels: var labels } && Exclusiveness.IsIn(labels));
+        // An exclusive task or a writer may have a predecessor to wait for: RollingUpdate.Promote decides.
+        var isFree = restart is null && WaitsFor is null && !(State.Revision(service, revision) is { Spec: var spec }
+            && (Exclusiveness.IsIn(spec.Labels) || WritableMounts.NeedSingleWriter(spec.Template.Container, null)));
         Put(task with { Desired = isFree ? task.Goal : TaskState.Ready });
     }
 

@@ -191,6 +191,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The runtime's own words when it could not run it.</summary>
     public string Error { get; init; } = "";
 
+    /// <summary>Why exit code 0 does not mean completion; set by the agent, and otherwise empty.</summary>
+    public string Interruption { get; init; } = "";
+
     public DateTimeOffset? StartedAt { get; init; }
 
     public DateTimeOffset? FinishedAt { get; init; }

@@ -62,7 +62,7 @@ internal sealed class People(SimulatedCluster cluster)
     private ImmutableArray<Change> Wish(StateSnapshot state, DateTimeOffset now)
     {
         var random = cluster.Random;
-        var choice = random.Next(14);
+        var choice = random.Next(15);
         if (state.Services.IsEmpty || (choice < 3 && state.Services.Count < MostServices))
             return UserWrites.Create(state, new ServiceId($"s{state.Index}"), NewSpec(state), now);
         if (choice < 6)
@@ -75,6 +75,7 @@ internal sealed class People(SimulatedCluster cluster)
             9 => Revisions.Back(state, service, "manually requested rollback", now),
             10 => UserWrites.Update(state, service, service.Spec, now),
             11 when service.UpdateStatus is { State: UpdateState.Paused, From: not null } => [Revisions.Promoted(service, now)],
+            14 => [Change.Delete(service), .. UserWrites.Create(state, new ServiceId($"s{state.Index}"), service.Spec, now)],
             _ => UserWrites.Update(state, service, WithImage(service.Spec, AnyImage()), now),
         };
     }
@@ -121,7 +122,7 @@ internal sealed class People(SimulatedCluster cluster)
             Rollback = policy,
             Template = new TaskTemplate
             {
-                Container = new ContainerSpec { Image = Images.Good },
+                Container = new ContainerSpec { Image = Images.Good, Mounts = AnyMounts($"data{state.Index}") },
                 Resources = new ResourceRequirements
                 {
                     Reservations = new NodeResources { MemoryBytes = random.Next(5) * 128 * MiB },
@@ -130,6 +131,16 @@ internal sealed class People(SimulatedCluster cluster)
         };
         return WithSize(WithImage(spec, GoodFor(spec)), random.Next(2 * cluster.Hosts.Length));
     }
+
+    /// <param name="name">used by no other service, until this one is removed and created again</param>
+    private ImmutableArray<Mount> AnyMounts(string name) => cluster.Random.Next(8) switch
+    {
+        0 => [new Mount { Type = MountType.Volume, Source = name, Target = "/data" }],
+        1 => [new Mount { Type = MountType.Volume, Source = name + "-{{.Task.Slot}}", Target = "/data" }],
+        2 or 3 => [new Mount { Type = MountType.Bind, Source = $"/srv/{name}", Target = "/data" }],
+        4 => [new Mount { Type = MountType.Bind, Source = $"/srv/{name}", Target = "/data", ReadOnly = true }],
+        _ => [],
+    };
 
     private string AnyImage() => cluster.Random.Next(6) switch
     {

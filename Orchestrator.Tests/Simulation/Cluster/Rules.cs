@@ -67,6 +67,7 @@ internal sealed class Rules(SimulatedCluster cluster)
     public void Started(Host host, Container container)
     {
         var task = _known[container.TaskId.Value];
+        RequireSingleWriter(task, container);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
             .Where(other => other != container && !_doubted.Contains(other.TaskId.Value)
                 && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.Place == task.Place)
@@ -86,6 +87,22 @@ internal sealed class Rules(SimulatedCluster cluster)
         Require(task is null || task.Desired > TaskState.Complete || task.Status.State.IsTerminal()
                 || container.Health == ContainerHealth.Unhealthy, "only what is to stop is stopped",
             () => $"{host.Id} stops {Show(task!)}");
+    }
+
+    /// <summary>
+    /// The predecessor has the same slot in a service of the same name, which may have been removed and created again. A start that
+    /// was allowed while the predecessor's node was down cannot be recalled in time when that node returns.
+    /// </summary>
+    private void RequireSingleWriter(ServiceTask task, Container container)
+    {
+        if (container.Assignment.Template.Container.Mounts.All(mount => mount.ReadOnly) || _doubted.Contains(task.Key)
+            || State.SpecOf(task).Update?.Order == UpdateOrder.StartFirst)
+            return;
+        var predecessor = cluster.Hosts.SelectMany(host => host.Runtime.Running)
+            .Where(other => other != container && other.Assignment.ServiceName == container.Assignment.ServiceName)
+            .Select(other => _known[other.TaskId.Value])
+            .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_doubted.Contains(other.Key)));
+        Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
     }
 
     private static void Require(bool holds, string rule, Func<string> because) => SafetyViolation.Unless(holds, rule, because);

@@ -14,7 +14,7 @@ namespace Orchestrator.Runtime.Docker;
 /// </summary>
 /// <param name="client">disposed with the runtime</param>
 public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimeProvider time, ILogger log)
-    : IContainerRuntime
+    : IContainerRuntime, IEngineRuntime
 {
     internal const string KindName = "docker";
 
@@ -37,6 +37,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     private readonly ContainerLogReader _logs = new(client);
     private readonly ContainerCommands _commands = new(client, time);
     private readonly OwnedContainers _owned = new();
+    private readonly ContainerProcesses _processes = new();
     private long _hostMemory;
     private NodeDescription? _described;
     private long? _imagesRead;
@@ -152,6 +153,11 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
         return [.. listed.Where(container => container.ContainerId.Length > 0)];
     }
 
+    public IReadOnlySet<string> FindDead(IEnumerable<string> containerIds) => _processes.FindDead(containerIds);
+
+    public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
+        EngineShutdown.HasEndedAsync(client, ended, time.GetUtcNow(), ct);
+
     public IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct) => _events.WatchAsync(ct);
 
     public async IAsyncEnumerable<LogLine> LogsAsync(
@@ -228,6 +234,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
             || ObservationReader.Read(details, cluster) is not { } found)
             return null;
         _owned.Add(found.ContainerId);
+        _processes.Calibrate(found);
         return details;
     }
 

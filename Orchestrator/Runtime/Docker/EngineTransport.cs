@@ -27,6 +27,7 @@ internal static class EngineTransport
     {
         var handler = new SocketsHttpHandler();
         Configure(handler, endpoint);
+        handler.PooledConnectionLifetime = TimeSpan.Zero; // EngineShutdown relies on a new connection
         return new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 

@@ -60,6 +60,9 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
             {
                 LogBroken(client.Endpoint, e.Message, ++position.Failures);
             }
+            // The engine may have stopped: a failed listing reveals that early.
+            if (position.Failures <= 1)
+                hints.AddAll();
             await Task.Delay(Retry.Delay(Math.Max(1, position.Failures), Chance()), time, ct);
         }
     }

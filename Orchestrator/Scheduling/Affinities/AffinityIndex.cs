@@ -76,7 +76,11 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         .Concat(placed.Of(service).Select(one => one.Node));
 
     private bool IsWanted(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
-        .Any(task => task.ServiceId == service && task.Desired <= TaskState.Complete);
+        .Any(task => task.ServiceId == service && task.Desired <= TaskState.Complete && !HasReplacement(task));
+
+    /// <summary>A task on a lost node stays wanted until its replacement runs, and must not attract that one.</summary>
+    private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
+        .Any(other => other.Id != task.Id && other.Place == task.Place && other.Desired <= TaskState.Complete);
 
     private int[] NodesByImage(Affinity affinity)
     {

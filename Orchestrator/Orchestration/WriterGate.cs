@@ -1,0 +1,90 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Templating;
+using Orchestrator.Primitives;
+using Orchestrator.Store;
+
+namespace Orchestrator.Orchestration;
+
+/// <summary>
+/// Holds back a single writer (<see cref="WritableMounts.NeedSingleWriter"/>) while a predecessor may run on a
+/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to the same volume or bind
+/// source and whose slot or service was removed.
+/// </summary>
+internal sealed class WriterGate
+{
+    private readonly StateSnapshot _state;
+    private readonly ILookup<TaskSlot, ServiceTask> _started;
+    private readonly ILookup<string, ServiceTask> _removedBySource;
+    private readonly HashSet<string> _sharedSources;
+
+    /// <param name="tasks">all tasks of one service</param>
+    public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
+    {
+        _state = state;
+        _started = tasks.Where(MayRun).ToLookup(task => task.Place);
+        var wanted = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
+        var slots = wanted.Select(task => task.Place).ToHashSet();
+        _removedBySource = tasks.Where(task => !slots.Contains(task.Place)).Concat(TasksOfRemovedServices(state))
+            .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
+            .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
+        _sharedSources = _removedBySource.Count == 0
+            ? []
+            : [.. wanted.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
+    }
+
+    /// <summary>
+    /// With a possible predecessor, the decision waits until the task is prepared. Only then are its node and sources
+    /// known, and a lost node may return in the meantime.
+    /// </summary>
+    public bool Holds(ServiceTask task) => (_started.Contains(task.Place) || _removedBySource.Count > 0)
+        && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task) || PredecessorOf(task) is not null);
+
+    /// <returns>null when none runs on a reachable node</returns>
+    public ServiceTask? PredecessorOf(ServiceTask task) => _started[task.Place]
+        .Concat(SourcesOf(task).SelectMany(
+            source => _removedBySource[source].Where(old => Conflicts(task, old, source))))
+        .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayRunOn(_state, old));
+
+    /// <summary>
+    /// A service that already runs other writers of the source need not wait for one more, and a global service has
+    /// one writer per node. Without these exceptions one hung engine would block such a service on all nodes.
+    /// </summary>
+    private bool Conflicts(ServiceTask task, ServiceTask old, string source) => old.ServiceId == task.ServiceId
+        ? !_sharedSources.Contains(source)
+        : old.NodeId == task.NodeId
+            || (!_sharedSources.Contains(source) && (old.OnlyNode is null || task.OnlyNode is null));
+
+    private static bool MayRun(ServiceTask task) =>
+        task.Desired > TaskState.Ready && task.Status.State.HoldsResources();
+
+    private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
+        state.ByService.Count == state.Services.Count
+            ? []
+            : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
+                .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
+
+    /// <summary>Volume names and host paths cannot collide: only paths begin with a slash.</summary>
+    private IEnumerable<string> SourcesOf(ServiceTask task) => WritableMounts.Of(_state.SpecOf(task).Template.Container)
+        .Select(mount => Expand(mount.Source, task).TrimEnd('/'));
+
+    private string Expand(string source, ServiceTask task)
+    {
+        if (!source.Contains("{{", StringComparison.Ordinal) || task.NodeId is not { } id
+            || _state.Node(id) is not { } node)
+            return source;
+        var spec = _state.SpecOf(task);
+        var assignment = new Assignment
+        {
+            TaskId = task.Id, ServiceId = task.ServiceId, ServiceName = spec.Name, ServiceLabels = spec.Labels,
+            Slot = task.Slot, NodeId = id, Template = spec.Template,
+        };
+        try
+        {
+            return TemplateExpander.Expand(source, TemplateContext.Of(assignment, node.Description));
+        }
+        catch (TemplateException)
+        {
+            return source; // the node rejects this task
+        }
+    }
+}
