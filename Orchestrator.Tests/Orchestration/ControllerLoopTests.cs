@@ -116,7 +116,7 @@ public sealed class ControllerLoopTests
         var id = plane.AddService("web", 1800);
         plane.Converge();
         for (var i = 0; i < 10; i++)
-            plane.SetNodeState($"n{i}", NodeState.Down);
+            plane.Apply(Change.Delete(plane.State.Node(new NodeId($"n{i}"))!));
         var context = new ReconcileContext(plane.State, plane.Now, plane.Ids);
         var parts = new ServiceController().Decide(context, id.Value).Parts;
         Assert.That(parts, Has.Length.GreaterThan(1));

@@ -111,7 +111,7 @@ public sealed class GentleEvictionTests
         plane.Settle();
         var successor = Successor(old);
         plane.SetNodeState(old.NodeId!.Value.Value, NodeState.Down);
-        plane.Settle();
+        plane.Converge();
         Assert.That(plane.Wanted(id).Select(task => task.Id), Is.EqualTo(new[] { successor.Id }));
         OneTaskRunsInEachSlot(id, 1);
     }

@@ -137,7 +137,9 @@ public sealed class ControlPlaneSimulationTests
             Assert.That(usage.Tasks, Is.EqualTo(
                 plane.State.TasksOn(node.Id).Values.Count(task => task.Status.State.HoldsResources())));
         }
-        foreach (var slot in plane.State.Tasks.Values.Where(MayRun).GroupBy(task => (task.ServiceId, task.Place)))
+        // A task on a lost node stays wanted until its replacement runs.
+        foreach (var slot in plane.State.Tasks.Values.Where(task => MayRun(task) && !NodeFitness.IsLost(plane.State, task))
+            .GroupBy(task => (task.ServiceId, task.Place)))
             Assert.That(slot.Count(), Is.LessThanOrEqualTo(
                 plane.State.Service(slot.Key.ServiceId)?.Spec.Update?.Order == UpdateOrder.StartFirst ? 2 : 1),
                 $"seed {seed}: {slot.Key}");

@@ -44,6 +44,10 @@ internal sealed class RouteChanges
     /// <summary>Others can send to what it has.</summary>
     public static bool IsReached(Node? node) => node is { Number: not 0, IsDown: false };
 
+    /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
+    public static bool MayCarryTraffic(Node? node) =>
+        node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
+
     private void Look(MapChange<SwarmNetwork> network)
     {
         _networks.Add(network.Key);
@@ -55,7 +59,8 @@ internal sealed class RouteChanges
     private void Look(MapChange<Node> node)
     {
         _nodes.Add(node.Key);
-        if (IsReached(node.Before) == IsReached(node.After) && node.Before?.Number == node.After?.Number)
+        if (IsReached(node.Before) == IsReached(node.After) && node.Before?.Number == node.After?.Number
+            && MayCarryTraffic(node.Before) == MayCarryTraffic(node.After))
             return;
         foreach (var task in _before.TasksOn(new(node.Key)).Values.Concat(_after.TasksOn(new(node.Key)).Values))
             if (!task.Addresses.IsEmpty)

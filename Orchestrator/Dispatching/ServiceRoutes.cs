@@ -30,9 +30,11 @@ internal sealed record ServiceRoutes
         var service = state.Service(id);
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var isPublished = service is { IngressPorts.IsEmpty: false };
+        var isLastResort = !state.TasksOf(id).Values.Any(
+            task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         foreach (var task in state.TasksOf(id).Values)
         {
-            if (RowOf(state, task, service) is not { } row)
+            if (RowOf(state, task, service, isLastResort) is not { } row)
                 continue;
             tasks.Add(row);
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
@@ -56,9 +58,11 @@ internal sealed record ServiceRoutes
     public bool IsToldWith(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
 
     /// <summary>Its node has it, and others can reach it there.</summary>
-    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service) =>
+    /// <param name="isLastResort">no task serves on a node that is up, so those on nodes that are down are used</param>
+    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort) =>
         !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
-            && task.NodeId is { } id && state.Node(id) is { } node && RouteChanges.IsReached(node)
+            && task.NodeId is { } id && state.Node(id) is { } node
+        && (RouteChanges.IsReached(node) || (isLastResort && Serves(task) && RouteChanges.MayCarryTraffic(node)))
             ? new RoutedTask
             {
                 Id = task.Id,

@@ -28,6 +28,7 @@ internal static class Failover
             if (others.Contains(slot.Key))
                 continue;
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
+            plan.Rewrite(newest);
             Replacement.CreateFor(plan, progress, newest, Replacement.Move(newest, plan.Now));
         }
     }

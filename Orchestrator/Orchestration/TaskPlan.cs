@@ -67,6 +67,9 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     public bool IsOnStandby(ServiceTask task) => _standby.Contains(task.Id);
 
+    /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
+    public void Rewrite(ServiceTask task) => Touch(task.Key);
+
     public void Desire(ServiceTask task, TaskState desired)
     {
         if (_tasks[task.Key].Desired < desired)

@@ -51,11 +51,11 @@ internal sealed class WriterGate
     /// </summary>
     private bool Conflicts(ServiceTask task, ServiceTask old, string source) => old.ServiceId == task.ServiceId
         ? !_sharedSources.Contains(source)
-        : old.NodeId == task.NodeId
+        : (old.NodeId ?? old.OnlyNode) == task.NodeId
             || (!_sharedSources.Contains(source) && (old.OnlyNode is null || task.OnlyNode is null));
 
-    private static bool MayRun(ServiceTask task) =>
-        task.Desired > TaskState.Ready && task.Status.State.HoldsResources();
+    /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
+    private static bool MayRun(ServiceTask task) => task.Desired > TaskState.Ready && !task.Status.State.IsTerminal();
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
         state.ByService.Count == state.Services.Count

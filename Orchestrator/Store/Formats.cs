@@ -64,6 +64,7 @@ public static class Formats
     {
         AttachedContainer container => !container.Names.IsEmpty,
         Node { Description.Volumes: not null } => true,
+        Node { Status.IsDataPathDown: true } => true,
         _ => false,
     };
 

@@ -61,8 +61,9 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
                 LogBroken(client.Endpoint, e.Message, ++position.Failures);
             }
             // The engine may have stopped: a failed listing reveals that early.
-            if (position.Failures <= 1)
+            if (position.WasConnected)
                 hints.AddAll();
+            position.WasConnected = false;
             await Task.Delay(Retry.Delay(Math.Max(1, position.Failures), Chance()), time, ct);
         }
     }
@@ -72,7 +73,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
         var wanted = Filters.Write(("type", ["container"]), ("event", Actions), ("label", [Filters.Label(cluster)]));
         var path = $"events?since={EngineTime.Query(position.Nanoseconds)}&filters={wanted}";
         await using var stream = await client.OpenAsync(path, ct);
-        position.Failures = 0;
+        (position.Failures, position.WasConnected) = (0, true);
         hints.AddAll();
         await foreach (var change in JsonSerializer.DeserializeAsyncEnumerable(
             stream, EngineJson.Default.Message, topLevelValues: true, ct))
@@ -100,5 +101,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
         /// <summary>Attempts in a row that did not connect.</summary>
         public int Failures { get; set; }
+
+        public bool WasConnected { get; set; }
     }
 }
