@@ -200,6 +200,50 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    public async Task A_redirected_connection_outlives_the_task_that_it_was_sent_to([Values] bool restarts)
+    {
+        await using var lab = await RouterLab.CreateAsync(hosts: 2);
+        lab.AddNetwork(1, "ingress", isIngress: true);
+        lab.AddService("web", "ingress", Web);
+        var former = await lab.StartAsync(2, "web", "ingress");
+        var other = await lab.StartAsync(2, "web", "ingress");
+        former.Row = former.Row with { Serves = false };
+        await lab.TellAsync(lab.Hosts[1]);
+
+        // The first host still sends one of the two to the former task.
+        using Socket one = lab.ClientSpace.Tcp(), two = lab.ClientSpace.Tcp();
+        await one.ConnectAsync(IPAddress.Parse(lab.Hosts[0].Address), 8080);
+        await two.ConnectAsync(IPAddress.Parse(lab.Hosts[0].Address), 8080);
+        await lab.EndAsync(former);
+        if (restarts)
+            await RouterLab.RestartAsync(lab.Hosts[0], static settings => settings);
+        await lab.TellAsync();
+        Assert.That(await Task.WhenAll(RouterLab.SayAsync(one), RouterLab.SayAsync(two)), Has.All.StartsWith("web.12"));
+
+        await lab.CutAsync(other);
+        await lab.TellAsync(lab.Hosts[0]);
+        Assert.That(
+            await Task.WhenAll(RouterLab.SayAsync(one), RouterLab.SayAsync(two)),
+            Has.All.EqualTo(nameof(SocketError.ConnectionReset)), "the second host is lost");
+    }
+
+    [Test]
+    public async Task A_running_task_reaches_a_subnet_that_its_second_network_gains()
+    {
+        await using var lab = await RouterLab.CreateAsync(hosts: 2);
+        lab.AddNetwork(1, "front");
+        lab.AddNetwork(2, "back", isInternal: true);
+        var old = await lab.StartAsync(1, "old", "front", "back");
+        lab.Networks["back"] = lab.Networks["back"] with { ExtraSubnets = ["10.9.0.0/24"] };
+        var added = await lab.StartAsync(2, "new", "front", "back");
+        await lab.StartAsync(1, "later", "back");
+
+        await AssertAnswer(old.Space, "10.9.0.12", 80, "new.12 sees 10.0.2.11");
+        await AssertAnswer(old.Space, "10.9.0.13", 80, "later.13 sees 10.0.2.11");
+        await AssertAnswer(added.Space, "10.0.2.11", 80, "old.11 sees 10.9.0.12");
+    }
+
+    [Test]
     public async Task Ports_of_one_host_lead_to_its_own_task_at_the_address_that_was_asked_for()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);

@@ -138,7 +138,7 @@ internal sealed class RouterLab : IAsyncDisposable
                 .. networks.Select(network => new NetworkAddress
                 {
                     Network = new NetworkId(network),
-                    Address = $"10.0.{Networks[network].Number}.{number}",
+                    Address = Networks[network].ExtraSubnets.LastOrDefault(Networks[network].Subnet).Replace("0/24", $"{number}"),
                     Address6 = $"fd00:{Networks[network].Number}::{number}",
                 }),
             ],

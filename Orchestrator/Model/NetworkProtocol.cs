@@ -100,6 +100,9 @@ public sealed record RoutedNetwork
 
     /// <summary>The stack that created it; empty when none did.</summary>
     [Key(15)] public string Stack { get; init; } = "";
+
+    /// <summary>IPv4 subnets added as the network grew, oldest first.</summary>
+    [Key(16)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
 }
 
 /// <summary>

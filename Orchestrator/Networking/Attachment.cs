@@ -22,6 +22,9 @@ public sealed record Attachment
 
     public required IPNetwork Subnet { get; init; }
 
+    /// <summary>Those that the network had when the task was prepared; see <see cref="ExtraRoutes"/>.</summary>
+    public ImmutableArray<IPNetwork> ExtraSubnets { get; init; } = [];
+
     public int Mtu { get; init; }
 
     public IPAddress? Address6 { get; init; }
@@ -51,6 +54,7 @@ public sealed record Attachment
             Gateway = gateway,
             Network = network,
             Subnet = subnet,
+            ExtraSubnets = [.. parts.GetValueOrDefault("extra", "").Split('+').Select(ReadNet).OfType<IPNetwork>()],
             Mtu = mtu,
             Address6 = Ip("addr6"),
             Gateway6 = Ip("gw6"),
@@ -60,8 +64,9 @@ public sealed record Attachment
 
         IPAddress? Ip(string name) => Read(parts.GetValueOrDefault(name));
 
-        IPNetwork? Net(string name) =>
-            IPNetwork.TryParse(parts.GetValueOrDefault(name), out var network) ? network : null;
+        IPNetwork? Net(string name) => ReadNet(parts.GetValueOrDefault(name));
+
+        static IPNetwork? ReadNet(string? text) => IPNetwork.TryParse(text, out var network) ? network : null;
 
         static IPAddress? Read(string? text) => IPAddress.TryParse(text, out var address) ? address : null;
     }
@@ -71,6 +76,8 @@ public sealed record Attachment
         var text = $"gate@{(IsGate ? 1 : 0)} addr@{Address} gw@{Gateway} net@{Network} subnet@{Subnet} mtu@{Mtu}";
         if (Address6 is not null)
             text += $" addr6@{Address6} gw6@{Gateway6} subnet6@{Subnet6}";
+        if (!ExtraSubnets.IsEmpty)
+            text += $" extra@{string.Join('+', ExtraSubnets)}";
         return Others.IsEmpty ? text : $"{text} also@{string.Join('+', Others)}";
     }
 }

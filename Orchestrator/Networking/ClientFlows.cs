@@ -15,59 +15,38 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
     /// </summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(200);
 
-    private const string Udp = "udp";
-    private const string Tcp = "tcp";
     private const string Unanswered = "SYN_SENT";
+
+    private readonly Conntrack _table = new(programs, space);
 
     /// <summary>Their clients are given other tasks with the next packet; established connections stay.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">tasks that still run</param>
     /// <param name="isGone">whether a task's address is nobody's any more: then nothing stays</param>
+    /// <param name="redirected">
+    /// addresses of tasks that are gone, whose node may have given their clients to another task
+    /// </param>
+    /// <returns>those of <paramref name="redirected"/> that have open connections; these stay</returns>
     /// <exception cref="NetworkException">it cannot be known who has any</exception>
-    internal async Task EndAsync(
-        string family, IReadOnlySet<IPAddress> leaving, Func<IPAddress, bool> isGone, CancellationToken ct)
+    internal async Task<IReadOnlySet<IPAddress>> EndAsync(
+        string family, IReadOnlySet<IPAddress> leaving, Func<IPAddress, bool> isGone,
+        IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
-        // One look for all of them: each goes through all connections of the host.
-        var flows = await programs.RunAsync(space, ["conntrack", "-L", "-f", family], "", ct);
-        var ended = flows.Split('\n').Select(flow => SelectionOf(flow, leaving, isGone))
-            .Where(selection => selection.Length > 0).ToHashSet();
-        var unanswered = ended.Where(selection => selection.Contains(Unanswered)).ToArray();
-        foreach (var selection in ended.Except(unanswered))
-            await EndAsync(["-f", family, .. selection.Split(' ')], ct);
+        var flows = await _table.ListAsync(family, ct);
+        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayNumbers.IsEntry(flow.Destination)
+                && flow.State is "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK")
+            .Select(flow => flow.Server).ToHashSet();
+        var gone = flows.Select(flow => flow.Server).Except(inUse).Where(isGone);
+        await _table.DeleteAsync(family, gone.Select(server => $"--reply-src {server}"), ct);
+
+        var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
+        await _table.DeleteAsync(
+            family, moved.Where(flow => flow.IsUdp).Select(flow => $"-p udp --reply-src {flow.Server}"), ct);
+        var unanswered = Array.FindAll(moved, flow => flow.State == Unanswered);
         if (unanswered.Length > 0)
             await Task.Delay(AnswerTime, time, ct);
-        foreach (var selection in unanswered)
-            await EndAsync(["-f", family, .. selection.Split(' ')], ct);
-    }
-
-    private async Task EndAsync(ImmutableArray<string> selection, CancellationToken ct)
-    {
-        try
-        {
-            await programs.RunAsync(space, ["conntrack", "-D", .. selection], "", ct);
-        }
-        catch (NetworkException)
-        {
-            // The last one has just ended by itself, which is a failure for the program.
-        }
-    }
-
-    /// <param name="flow">
-    /// <c>tcp 6 29 SYN_SENT src=CLIENT dst=… sport=… dport=… src=SERVER dst=… …</c>, others without a state
-    /// </param>
-    /// <returns>how <c>conntrack</c> selects it and its like; empty for one that stays</returns>
-    private static string SelectionOf(string flow, IReadOnlySet<IPAddress> leaving, Func<IPAddress, bool> isGone)
-    {
-        var words = flow.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var server = words.LastOrDefault(word => word.StartsWith("src=", StringComparison.Ordinal));
-        if (!IPAddress.TryParse(server?["src=".Length..], out var address))
-            return "";
-        if (isGone(address))
-            return $"--reply-src {address}";
-        if (!leaving.Contains(address))
-            return "";
-        return words[0] == Udp ? $"-p {Udp} --reply-src {address}"
-            : words[0] == Tcp && words[3] == Unanswered ? $"-p {Tcp} --state {Unanswered} --reply-src {address}"
-            : "";
+        await _table.DeleteAsync(
+            family, unanswered.Select(flow => $"-p tcp --state {Unanswered} --reply-src {flow.Server}"), ct);
+        return inUse;
     }
 }

@@ -8,11 +8,15 @@ namespace Orchestrator.Networking;
 /// </summary>
 /// <remarks>
 /// A client's packet that comes late or out of its window is not translated (see <see cref="RouterRules"/>): the host
-/// would take it for its own and answer with a reset. So it is dropped.
+/// would take it for its own and answer with a reset. So it is dropped. So is a packet from outside for a loopback
+/// address, which NAT (the engine's too) would translate before the kernel checks it, or for the router itself.
 /// </remarks>
 internal static class HostRules
 {
     internal const string Table = "inet swarmnet";
+
+    private static readonly ImmutableArray<string> Sets =
+        ["set ports", "map at4", "map at6", "set single4", "set single6", "set except4", "set except6"];
 
     private const string Chains = """
         table inet swarmnet {
@@ -21,7 +25,10 @@ internal static class HostRules
           map at6 { type ipv6_addr . inet_proto . inet_service : ipv6_addr; }
           set single4 { type ipv4_addr . inet_proto . inet_service; }
           set single6 { type ipv6_addr . inet_proto . inet_service; }
+          set except4 { type ipv4_addr . inet_proto . inet_service; }
+          set except6 { type ipv6_addr . inet_proto . inet_service; }
           chain late { type filter hook prerouting priority mangle;
+            ip daddr 127.0.0.0/8 iifname != "lo" drop
             ct state != invalid accept
             iifname "sn0" drop
             ip daddr . meta l4proto . th dport @single4 drop
@@ -29,6 +36,8 @@ internal static class HostRules
             fib daddr type local meta l4proto . th dport @ports drop
           }
           chain arrive { type nat hook prerouting priority dstnat;
+            ip daddr { 169.254.77.2, 169.254.77.64/26 } drop
+            ip6 daddr { fd77::2, fd77::1:0/112 } drop
             fib daddr type local jump up
           }
           chain own { type nat hook output priority -100;
@@ -37,6 +46,8 @@ internal static class HostRules
           chain up {
             dnat ip to ip daddr . meta l4proto . th dport map @at4
             dnat ip6 to ip6 daddr . meta l4proto . th dport map @at6
+            ip daddr . meta l4proto . th dport @except4 return
+            ip6 daddr . meta l4proto . th dport @except6 return
             meta nfproto ipv4 meta l4proto . th dport @ports dnat ip to 169.254.77.2
             meta nfproto ipv6 meta l4proto . th dport @ports dnat ip6 to fd77::2
           }
@@ -50,10 +61,12 @@ internal static class HostRules
 
     /// <param name="everywhere">ports that lead to the router whatever address of the host is asked</param>
     /// <param name="single">ports of single addresses</param>
-    internal static string Text(IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single)
+    /// <param name="excepted">addresses at which a program of the host keeps a port</param>
+    internal static string Text(
+        IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted)
     {
         var text = new StringBuilder("add table inet swarmnet\nflush table inet swarmnet\n").Append(Chains);
-        foreach (var set in new[] { "set ports", "map at4", "map at6", "set single4", "set single6" })
+        foreach (var set in Sets)
             text.Append($"flush {set.Replace(" ", " inet swarmnet ")}\n");
         Add("ports", everywhere.Select(port => $"{PortWord.Of(port.Protocol)} . {port.Number}"));
         foreach (var ports in single.ToLookup(port => port.Entry4 is not null))
@@ -62,6 +75,8 @@ internal static class HostRules
             Add($"at{family}", ports.Select(port => $"{Place(port.Key)} : {port.Entry4 ?? port.Entry6}"));
             Add($"single{family}", ports.Select(port => Place(port.Key)));
         }
+        foreach (var ports in excepted.ToLookup(port => NetworkPair.Family(port.Address!)))
+            Add($"except{ports.Key}", ports.Select(Place));
         return text.ToString();
 
         static string Place(LocalPortKey port) => $"{port.Address} . {PortWord.Of(port.Protocol)} . {port.Number}";

@@ -87,7 +87,8 @@ internal sealed record NetworkPair(string Outer, string Inner, int Pid, Attachme
         text.AppendLine($"addr replace {a.Address}/32 dev {Inner}");
         text.AppendLine($"link set {Inner} up");
         text.AppendLine($"route replace {a.Gateway}/32 dev {Inner}");
-        text.AppendLine($"route replace {a.Subnet} via {a.Gateway} dev {Inner}");
+        foreach (var subnet in a.ExtraSubnets.Prepend(a.Subnet))
+            text.AppendLine($"route replace {subnet} via {a.Gateway} dev {Inner}");
         if (a.IsGate)
             text.AppendLine($"route replace default via {a.Gateway} dev {Inner}");
         if (a.Address6 is null)
@@ -110,6 +111,6 @@ internal sealed record NetworkPair(string Outer, string Inner, int Pid, Attachme
     private string Alias()
     {
         var whole = Attachment.ToString();
-        return whole.Length <= LongestAlias ? whole : (Attachment with { Others = [] }).ToString();
+        return whole.Length <= LongestAlias ? whole : (Attachment with { Others = [], ExtraSubnets = [] }).ToString();
     }
 }

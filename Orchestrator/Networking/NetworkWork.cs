@@ -50,6 +50,8 @@ internal sealed partial class NetworkWork : IDisposable
     private readonly Tunnel _tunnel;
     private readonly HelperLauncher _helper;
     private readonly ClientFlows _flows;
+    private readonly HostUdpFlows _udpFlows;
+    private readonly ExtraRoutes _extraRoutes;
 
     /// <summary>Chains of networks that are carried no more, on which interfaces may still be.</summary>
     private readonly HashSet<string> _former = [];
@@ -64,7 +66,7 @@ internal sealed partial class NetworkWork : IDisposable
     private NetworkView? _rotation;
     private LocalPortPlan _local = LocalPortPlan.Empty;
 
-    /// <summary>Counts how often the router or its way to the others was made anew.</summary>
+    /// <summary>Counts how often the router or its way to the others was made anew, or a network grew.</summary>
     private volatile int _made = 1;
 
     /// <summary>How often it had been when <see cref="KeepAsync"/> began that has seen to all last.</summary>
@@ -87,6 +89,8 @@ internal sealed partial class NetworkWork : IDisposable
                 settings.Directory, settings.NamesFile, space.Path, settings.Plugin, settings.Resolvers),
             settings.Binary, TimeProvider.System);
         _flows = new ClientFlows(programs, space.Path, TimeProvider.System);
+        _udpFlows = new HostUdpFlows(programs, settings);
+        _extraRoutes = new ExtraRoutes(programs, space.Path);
         Connector = new Connector(programs, space.Path, Environment.ProcessId);
     }
 
@@ -121,11 +125,15 @@ internal sealed partial class NetworkWork : IDisposable
             if (_state is null || look || !SameWays(_done?.View, wishes.View))
                 await StandAsync(wishes.View, ct);
             _local = _local.Next(wishes.Published);
-            await RouteAsync(wishes, ct);
+            await RouteAsync(wishes, look, ct);
             await PublishAsync(wishes, look, ct);
             if (look)
                 await EndFormerAsync(ct);
+            var hasGrown = wishes.View.Networks.Any(network => network.Value.ExtraSubnets.Length
+                > _done?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
             _done = wishes;
+            if (hasGrown)
+                _made++;
         }
         catch
         {
@@ -145,6 +153,7 @@ internal sealed partial class NetworkWork : IDisposable
         var router = _made;
         if (_done is not { View: var view })
             return null;
+        await _extraRoutes.AddAsync(view.Networks.Values, ct);
         if (!look && IsKept)
         {
             await _helper.EnsureAsync(ct);
@@ -175,6 +184,7 @@ internal sealed partial class NetworkWork : IDisposable
             .Any(device => device.Name == _settings.TunnelDevice))
             await _tunnel.RemoveAsync(ct);
         await _firewall.CloseAsync(ct);
+        await new HostForwarding(_programs, _settings).RestoreAsync(ct);
         await _programs.RunAsync(
             _settings.HostSpace, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
         File.Delete(_settings.NamesFile);
@@ -230,17 +240,14 @@ internal sealed partial class NetworkWork : IDisposable
     }
 
     /// <summary>Ways first, then the rules that send connections there, then what nobody uses any more.</summary>
-    private async Task RouteAsync(NetworkWishes wishes, CancellationToken ct)
+    private async Task RouteAsync(NetworkWishes wishes, bool look, CancellationToken ct)
     {
         var wanted = RouterState.Of(wishes.View, wishes.Networks, _local.Ports, _settings.HasIpv6);
-        RouterChange change;
-        if (_state is null)
-        {
-            var remains = await _router.RemainsAsync(ct);
-            change = RouterChange.Anew(remains.Chains, remains.Links, wanted, wishes.View.Self);
-        }
-        else
-            change = RouterChange.Between(_state, wanted);
+        var before = _state is null ? await _router.RemainsAsync(ct) : new RouterRemains([], _state.Links);
+        var redirected = wanted.KeepFormerRoutes(before.Links);
+        var change = _state is null
+            ? RouterChange.Anew(before.Chains, before.Links, wanted, wishes.View.Self)
+            : RouterChange.Between(_state, wanted);
         await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunAsync(["ip", "-batch", "-"], change.Links, ct);
         await RunAsync(Nft, change.Rules, ct);
@@ -250,7 +257,10 @@ internal sealed partial class NetworkWork : IDisposable
         _state = wanted;
         _former.ExceptWith(wanted.Chains.Keys);
         _former.UnionWith(change.FormerNetworks);
-        await MoveClientsAsync(wishes, ct);
+        if (HaveTasksLeft(wishes.View) || (look && redirected.Count > 0))
+            await MoveClientsAsync(wishes, wanted, redirected, ct);
+        else
+            _rotation = wishes.View;
     }
 
     /// <summary>An interface may be on its network for longer than the cluster has it.</summary>
@@ -261,16 +271,15 @@ internal sealed partial class NetworkWork : IDisposable
                 _former.Remove(chain);
     }
 
+    private bool HaveTasksLeft(NetworkView view) => _rotation is null || !_rotation.Tasks.Values.All(task =>
+        view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
+
     /// <summary>Who has no connection yet with a task that gets no new clients any more goes to another one.</summary>
-    private async Task MoveClientsAsync(NetworkWishes wishes, CancellationToken ct)
+    /// <param name="redirected">addresses of former tasks, whose routes go with their last connection</param>
+    private async Task MoveClientsAsync(
+        NetworkWishes wishes, RouterState state, HashSet<IPAddress> redirected, CancellationToken ct)
     {
         var view = wishes.View;
-        if (_rotation is not null && _rotation.Tasks.Values.All(task =>
-            view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves)))
-        {
-            _rotation = view;
-            return;
-        }
         var leaving = AddressesOf(view.Tasks.Values.Where(task => !task.Serves).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
         known.UnionWith(AddressesOf(wishes.Joining.Values.SelectMany(task => task.Networks)
@@ -279,23 +288,29 @@ internal sealed partial class NetworkWork : IDisposable
                 Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
             })));
         var former = AddressesOf((_rotation ?? view).Tasks.Values.SelectMany(task => task.Addresses));
+        former.UnionWith(redirected);
+        var unused = redirected.ToHashSet();
 
         // A daemon before this one may have known others.
-        var subnets = wishes.Networks.SelectMany(network => new[] { network.Subnet, network.Subnet6 })
+        var subnets = wishes.Networks
+            .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
             .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
         try
         {
-            foreach (var family in _settings.HasIpv6 ? new[] { "ipv4", "ipv6" } : ["ipv4"])
-                await _flows.EndAsync(
+            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+                unused.ExceptWith(await _flows.EndAsync(
                     family, leaving,
                     address => !known.Contains(address)
-                        && (former.Contains(address) || subnets.Any(subnet => subnet.Contains(address))), ct);
+                        && (former.Contains(address) || subnets.Any(subnet => subnet.Contains(address))),
+                    redirected, ct));
             _rotation = view;
         }
         catch (NetworkException e)
         {
             ClientsStay(_logger, e.Message);
         }
+        if (unused.Count > 0)
+            await TryAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
     }
 
     private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
@@ -314,20 +329,31 @@ internal sealed partial class NetworkWork : IDisposable
             .Concat(local.Select(port => port.Key))
             .ToHashSet();
         var taken = _guard.Keep(everywhere, look);
+        var reserved = everywhere.SelectMany(PortGuard.ReservedOf).ToHashSet();
+        LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. reserved];
         TakenPorts =
         [
-            .. taken.Select(port => $"{port.Key} {port.Value}")
+            .. taken.Where(port => !reserved.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
                 .Concat(_local.Unfit.Select(port => $"{port} {NoRoom}"))
                 .Order(StringComparer.Ordinal),
         ];
         var rules = HostRules.Text(
             everywhere.Where(port => port.Address is null && !taken.ContainsKey(port)),
-            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)));
+            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted);
         if (rules == _hostRules && _hostListing.Length > 0 && (!look || await ListAsync(ct) == _hostListing))
             return;
         await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)
             RulesPutBack(_logger);
+        try
+        {
+            await _udpFlows.ResetAsync(
+                everywhere.Except(taken.Keys), excepted, rulesWereLost: look || _hostListing.Length == 0, ct);
+        }
+        catch (NetworkException e)
+        {
+            UdpFlowsStay(_logger, e.Message);
+        }
         _hostRules = rules;
         _hostListing = await ListAsync(ct);
     }
@@ -396,6 +422,9 @@ internal sealed partial class NetworkWork : IDisposable
 
     [LoggerMessage(LogLevel.Debug, "Gone already, or still in use: {What}")]
     private static partial void NotDone(ILogger logger, string what);
+
+    [LoggerMessage(LogLevel.Warning, "Active UDP senders may not reach a newly published port: {Reason}")]
+    private static partial void UdpFlowsStay(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Warning, "Clients may stay at tasks that stop: {Reason}")]
     private static partial void ClientsStay(ILogger logger, string reason);

@@ -8,7 +8,7 @@ namespace Orchestrator.Networking;
 
 /// <summary>
 /// Ports of the host that may lead to tasks: a program that has one already keeps it, and one that wants it later is
-/// told that it is in use.
+/// told that it is in use. A program that listens on single addresses keeps only those.
 /// </summary>
 /// <param name="space">path of the host's network namespace; empty: our own</param>
 internal sealed partial class PortGuard(string space) : IDisposable
@@ -16,38 +16,51 @@ internal sealed partial class PortGuard(string space) : IDisposable
     private const int Sctp = 132;
     private const int InUse = 98;
 
+    /// <summary>Never held: the host's resolver must be able to start, or restart, after the daemon.</summary>
+    private const uint Dns = 53;
+
+    /// <summary>The addresses of systemd-resolved.</summary>
+    private static readonly ImmutableArray<IPAddress> Resolvers =
+        [IPAddress.Parse("127.0.0.53"), IPAddress.Parse("127.0.0.54")];
+
     /// <summary>Bound and never listened to. null: clients of the host use the number for a while.</summary>
     private readonly Dictionary<LocalPortKey, Socket?> _held = [];
 
     /// <summary>Ports that programs had the last time. To name them costs a look at all that the host runs.</summary>
-    private Dictionary<LocalPortKey, string> _taken = [];
+    private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _taken = [];
+
+    /// <summary>Where the host's resolver keeps the port, whether or not it runs at the moment.</summary>
+    internal static IEnumerable<LocalPortKey> ReservedOf(LocalPortKey port) =>
+        port is { Number: Dns, Address: null } ? Resolvers.Select(address => port with { Address = address }) : [];
 
     /// <summary>Lets go of all others.</summary>
     /// <param name="look">find out anew who has a port</param>
-    /// <returns>those that a program of the host has, with its name</returns>
+    /// <returns>those that a program of the host has, as a whole or at single addresses, with its name</returns>
     internal IReadOnlyDictionary<LocalPortKey, string> Keep(IReadOnlyCollection<LocalPortKey> wanted, bool look)
     {
         if (look)
             _taken = [];
-        foreach (var port in _held.Keys.Except(wanted).ToArray())
+        foreach (var port in _held.Keys.Except(wanted.Where(port => !look || port.Number != Dns)).ToArray())
             if (_held.Remove(port, out var socket))
                 socket?.Dispose();
         var missing = wanted.Where(port => !_held.ContainsKey(port)).Distinct().ToArray();
-        var taken = new Dictionary<LocalPortKey, string>();
+        var taken = new Dictionary<LocalPortKey, ImmutableArray<PortHolder>>();
         if (missing.Length > 0)
             SpaceThread.Run(space, () =>
             {
                 foreach (var port in missing)
-                    if (Hold(port) is { } holder)
-                        taken[port] = holder;
+                    if (Hold(port) is { IsEmpty: false } holders)
+                        taken[port] = holders;
             });
-        return _taken = taken;
+        _taken = taken;
+        return taken.Values.SelectMany(holders => holders).DistinctBy(holder => holder.Port)
+            .ToDictionary(holder => holder.Port, holder => holder.Program);
     }
 
     public void Dispose() => Keep([], look: false);
 
-    /// <returns>who has it; null when it is ours</returns>
-    private string? Hold(LocalPortKey port)
+    /// <returns>who has it; empty when it is ours</returns>
+    private ImmutableArray<PortHolder> Hold(LocalPortKey port)
     {
         Socket socket;
         try
@@ -58,7 +71,7 @@ internal sealed partial class PortGuard(string space) : IDisposable
         {
             // What the kernel does not have no program has.
             _held[port] = null;
-            return null;
+            return [];
         }
 
         // Not the managed call: it lets others share a port that nobody listens to.
@@ -66,17 +79,21 @@ internal sealed partial class PortGuard(string space) : IDisposable
             ? port.Address ?? IPAddress.Any
             : (port.Address ?? IPAddress.IPv6Any).MapToIPv6();
         var end = new IPEndPoint(address, (int)port.Number).Serialize();
-        if (Bind(socket.SafeHandle, in MemoryMarshal.GetReference(end.Buffer.Span), end.Size) == 0)
+        var error = Bind(socket.SafeHandle, in MemoryMarshal.GetReference(end.Buffer.Span), end.Size) == 0
+            ? 0
+            : Marshal.GetLastPInvokeError();
+        if (error == 0 && port.Number != Dns)
         {
             _held[port] = socket;
-            return null;
+            return [];
         }
-        var error = Marshal.GetLastPInvokeError();
         socket.Dispose();
-        if (error == InUse && (_taken.GetValueOrDefault(port) ?? SocketTable.Read().HolderOf(port)) is { } holder)
-            return holder;
-        _held[port] = null;
-        return null;
+        var holders = error != InUse ? []
+            : _taken.TryGetValue(port, out var known) ? known
+            : SocketTable.Read().HoldersOf(port);
+        if (holders.IsEmpty)
+            _held[port] = null;
+        return holders;
     }
 
     private static Socket Open(PortProtocol protocol) => protocol switch
@@ -94,11 +111,15 @@ internal sealed partial class PortGuard(string space) : IDisposable
     private static partial int Bind(SafeSocketHandle socket, in byte address, int length);
 }
 
+/// <summary>A program of the host that listens on a port.</summary>
+internal sealed record PortHolder(LocalPortKey Port, string Program);
+
 /// <summary>The sockets of the calling thread's network namespace, as <c>/proc</c> tells them.</summary>
 internal sealed class SocketTable
 {
     private const string Listening = "0A";
     private const string Unconnected = "07";
+    private const string Unknown = "another program";
 
     private readonly List<SocketEntry> _entries = [];
 
@@ -115,14 +136,32 @@ internal sealed class SocketTable
         return table;
     }
 
-    /// <returns>null when only connections of clients use the number</returns>
-    internal string? HolderOf(LocalPortKey port)
+    /// <returns>empty when only connections of clients use the number</returns>
+    internal ImmutableArray<PortHolder> HoldersOf(LocalPortKey port)
     {
         var users = _entries.Where(entry => entry.Protocol == port.Protocol && entry.Port == port.Number).ToArray();
-        var server = users.FirstOrDefault(entry => entry.State is Listening or Unconnected);
-        if (server is null)
-            return users.Length > 0 ? null : "another program";
-        return NameOf(server.Inode) ?? "another program";
+        if (users.Length == 0)
+            return [new PortHolder(port, Unknown)];
+        var servers = users.Where(entry => entry.State is Listening or Unconnected)
+            .Select(entry => (Address: AddressOf(entry.Address), entry.Inode)).DistinctBy(server => server.Address);
+        return
+        [
+            .. from server in servers
+               where port.Address is null || server.Address is null || server.Address.Equals(port.Address)
+               select new PortHolder(
+                   port with { Address = port.Address ?? server.Address }, NameOf(server.Inode) ?? Unknown),
+        ];
+    }
+
+    /// <param name="hex">32-bit words in the host's byte order</param>
+    /// <returns>null for the wildcard address</returns>
+    private static IPAddress? AddressOf(string hex)
+    {
+        var address = new IPAddress(hex.Chunk(8).SelectMany(word =>
+            BitConverter.GetBytes(uint.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture))).ToArray());
+        if (address.IsIPv4MappedToIPv6)
+            address = address.MapToIPv4();
+        return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;
     }
 
     /// <param name="lines">of a file such as <c>/proc/net/tcp</c>, the first one being a title</param>
@@ -130,9 +169,10 @@ internal sealed class SocketTable
     {
         foreach (var line in lines.Skip(1))
             if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, var local, _, var state, _, _, _, _, _,
-                var inode, ..])
+                var inode, ..] && local.Split(':') is [var address, var port])
                 _entries.Add(new SocketEntry(
-                    protocol, uint.Parse(local.AsSpan(local.IndexOf(':') + 1), NumberStyles.HexNumber), state, inode));
+                    protocol, address, uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture), state,
+                    inode));
     }
 
     /// <returns><c>nginx (812)</c></returns>
@@ -160,5 +200,5 @@ internal sealed class SocketTable
         }
     }
 
-    private sealed record SocketEntry(PortProtocol Protocol, uint Port, string State, string Inode);
+    private sealed record SocketEntry(PortProtocol Protocol, string Address, uint Port, string State, string Inode);
 }

@@ -26,26 +26,11 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             """,
     ];
 
-    /// <summary>
-    /// What published ports need of the host. One that forwards IPv6 no longer listens to the routers that gave it its
-    /// addresses, unless told to.
-    /// </summary>
-    private static readonly ImmutableArray<string> SetHost =
-    [
-        "sh", "-c", """
-            cd /proc/sys/net || exit 1
-            for file in ipv4/ip_forward ipv4/conf/sn0/route_localnet; do
-              [ "$(cat $file)" = 1 ] || echo 1 >$file || exit 1
-            done
-            [ -e ipv6/conf/all/forwarding ] || exit 0
-            [ "$(cat ipv6/conf/sn0/disable_ipv6)" = 0 ] || echo 0 >ipv6/conf/sn0/disable_ipv6
-            [ "$(cat ipv6/conf/all/forwarding)" = 0 ] || exit 0
-            for file in ipv6/conf/*/accept_ra; do
-              [ "$(cat "$file")" != 1 ] || echo 2 >"$file"
-            done
-            echo 1 >ipv6/conf/all/forwarding
-            """,
-    ];
+    private const string HostSettings = """
+        net/ipv4/conf/sn0/route_localnet 1
+        net/ipv6/conf/sn0/disable_ipv6 0
+
+        """;
 
     /// <summary>
     /// With <c>tcp_migrate_req</c> who is about to connect to a <see cref="Helper"/> that ends is handed to the next.
@@ -98,7 +83,11 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     }
 
     /// <summary>What others may have set otherwise on the host. Changes nothing when all is well.</summary>
-    internal Task KeepHostAsync(CancellationToken ct) => programs.RunAsync(settings.HostSpace, SetHost, "", ct);
+    internal async Task KeepHostAsync(CancellationToken ct)
+    {
+        await programs.RunAsync(settings.HostSpace, Set, HostSettings, ct);
+        await new HostForwarding(programs, settings).EnableAsync(ct);
+    }
 
     /// <summary>Makes the way to the other routers; there is none.</summary>
     internal async Task MakeLinkAsync(DataLink link, CancellationToken ct)
@@ -133,7 +122,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
             foreach (var route in await ReadAsync(["ip", family, "-j", "route", "show", "dev", "vx0"], ct))
                 if (Text(route, "gateway") is { Length: > 0 } hop && IPAddress.TryParse(Text(route, "dst"), out var to))
-                    left[$"route {to}"] = new LinkEntry("", $"route del {to} via {hop} dev vx0");
+                    left[$"route {to}"] = new LinkEntry("", $"route del {to} via {hop} dev vx0", hop);
         foreach (var device in await ReadAsync(["ip", "-4", "-j", "addr", "show", "dev", "lo"], ct))
             foreach (var address in device.GetProperty("addr_info").EnumerateArray())
                 if (Text(address, "local") is var own && own != OverlayNumbers.Names && own != "127.0.0.1")

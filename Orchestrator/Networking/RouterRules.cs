@@ -88,7 +88,8 @@ internal static class RouterRules
             ct mark 0x1-0xffff ct direction reply meta mark set ct mark
           }
           chain balance { type nat hook prerouting priority dstnat;
-            iifname "t*" fib daddr type local meta l4proto { tcp, udp } th dport { 53, 5311 } dnat ip to 169.254.77.53:53
+            iifname "t*" fib daddr type local meta l4proto { tcp, udp } th dport { 53, 5311 } \
+              dnat ip to 169.254.77.53:53
             iifname "t*" ip daddr @names4 meta l4proto { tcp, udp } th dport 53 dnat ip to 169.254.77.53
             iifname "t*" ip daddr @nodes4 meta l4proto . th dport vmap @pub
             iifname "t*" ip6 daddr @nodes6 meta l4proto . th dport vmap @pub

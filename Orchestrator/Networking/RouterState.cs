@@ -52,6 +52,25 @@ internal sealed record RouterState(
         return state;
     }
 
+    /// <summary>
+    /// Keeps the routes to tasks that are gone from a node that still has others. That node redirects clients of a
+    /// stopping task, and their connections go on using its address.
+    /// </summary>
+    /// <returns>the addresses of the kept routes</returns>
+    internal HashSet<IPAddress> KeepFormerRoutes(SortedDictionary<string, LinkEntry> before)
+    {
+        var hops = Links.Values.Select(link => link.Hop).Where(hop => hop.Length > 0).ToHashSet();
+        var kept = new HashSet<IPAddress>();
+        foreach (var (key, link) in before)
+            if (hops.Contains(link.Hop) && Links.TryAdd(key, link))
+                kept.Add(IPAddress.Parse(key.AsSpan("route ".Length)));
+        return kept;
+    }
+
+    /// <returns>the commands for <c>ip -batch</c></returns>
+    internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
+        addresses.Select(address => Links.Remove($"route {address}", out var link) ? link.Undo + "\n" : ""));
+
     private void AddNode(RoutedNode node, NetworkView view)
     {
         if (Ip(node.Address) is not { } address)
@@ -74,7 +93,7 @@ internal sealed record RouterState(
     private void AddNetwork(RoutedNetwork network)
     {
         var rules = new List<string>();
-        foreach (var text in new[] { network.Subnet, network.Subnet6 })
+        foreach (var text in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6))
             if (!network.Ingress && IPNetwork.TryParse(text, out var subnet))
                 rules.Add($"{Protocol(subnet.BaseAddress)} daddr {subnet} accept");
 
@@ -94,12 +113,11 @@ internal sealed record RouterState(
         foreach (var text in task.Addresses.SelectMany(address => new[] { address.Address, address.Address6 }))
             if (Ip(text) is { } address)
             {
-                var route = Family(address) == 4
-                    ? $"{address}/32 via {OverlayNumbers.Hop4(task.Node)} dev vx0"
-                    : $"{address}/128 via {OverlayNumbers.Hop6(task.Node)} dev vx0";
+                var hop = Family(address) == 4 ? OverlayNumbers.Hop4(task.Node) : OverlayNumbers.Hop6(task.Node);
+                var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
 
                 // The way is named: the address may have an interface here by the time that this one goes.
-                Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}");
+                Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}", hop);
             }
     }
 
@@ -232,4 +250,5 @@ internal readonly record struct RuleElement(string Set, string Key, string Value
 
 /// <summary>How something that <c>ip</c> or <c>bridge</c> makes comes and goes.</summary>
 /// <param name="Make">may be said again; empty when nobody knows how it was made</param>
-internal readonly record struct LinkEntry(string Make, string Undo);
+/// <param name="Hop">the next hop of a route to a task; empty for anything else</param>
+internal readonly record struct LinkEntry(string Make, string Undo, string Hop = "");

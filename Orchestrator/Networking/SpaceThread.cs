@@ -17,6 +17,7 @@ internal static partial class SpaceThread
     private const int StackBytes = 256 * 1024;
 
     private const int InternetFamily = 2;
+    private const int NetlinkFamily = 16;
     private const int Icmp = 1;
     private const int CloseOnExec = 0x80000;
 
@@ -57,17 +58,25 @@ internal static partial class SpaceThread
     /// </summary>
     /// <param name="type">a raw one is for ICMP</param>
     /// <exception cref="NetworkException">it cannot be had there</exception>
-    internal static Socket OpenSocket(string space, SocketType type)
+    internal static Socket OpenSocket(string space, SocketType type) => new(
+        new SafeSocketHandle(Open(space, InternetFamily, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
+
+    /// <summary>An rtnetlink socket in that namespace. Each write and each read is one message.</summary>
+    internal static FileStream OpenNetlink(string space) => new(
+        new SafeFileHandle(Open(space, NetlinkFamily, SocketType.Raw, 0), ownsHandle: true), FileAccess.ReadWrite,
+        bufferSize: 0);
+
+    private static int Open(string space, int family, SocketType type, int protocol)
     {
         var (made, error) = (-1, 0);
         Run(space, () =>
         {
             // .NET has the kernel's numbers for these three.
-            made = MakeSocket(InternetFamily, (int)type | CloseOnExec, type == SocketType.Raw ? Icmp : 0);
+            made = MakeSocket(family, (int)type | CloseOnExec, protocol);
             error = made < 0 ? Marshal.GetLastPInvokeError() : 0;
         });
         return made >= 0
-            ? new Socket(new SafeSocketHandle(made, ownsHandle: true))
+            ? made
             : throw new NetworkException($"no socket in {space}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 
