@@ -88,6 +88,21 @@ public sealed class NetworkEndpointTests
         }
     }
 
+    [TestCase("my_net")]
+    [TestCase(null)]
+    public async Task A_network_grows_for_300_services_and_every_virtual_IP_has_an_address(string? network)
+    {
+        await CreateAsync("my_net");
+        for (var i = 0; i < 300; i++)
+            await CreateServiceAsync($"s{i}", network, """{"TargetPort":80}""");
+        var subnets = (await host.GetAsync($"/networks/{network ?? "ingress"}")).Json["IPAM"]!["Config"]!.AsArray();
+        Assert.That(subnets.Skip(1).Select(pool => (string?)pool!["Subnet"]), Is.EqualTo(new[] { "10.0.2.0/24" }));
+        var addresses = (await host.GetAsync("/services")).Json.AsArray()
+            .SelectMany(service => service!["Endpoint"]!["VirtualIPs"]!.AsArray()).Select(entry => (string?)entry!["Addr"]);
+        Assert.That(addresses, Is.Unique.And.All.EndsWith("/24"));
+        Assert.That((string?)(await host.GetAsync("/swarm")).Json["DefaultAddrPool"]![0], Is.EqualTo("10.0.0.0/8"));
+    }
+
     [Test]
     public async Task A_service_has_addresses_and_ports_on_its_networks()
     {
@@ -97,6 +112,7 @@ public sealed class NetworkEndpointTests
         Assert.That((string)shown["Spec"]!["TaskTemplate"]!["Networks"]![0]!["Target"]!, Is.EqualTo(id));
         Assert.That((string)shown["Endpoint"]!["VirtualIPs"]![0]!["NetworkID"]!, Is.EqualTo(id));
         Assert.That((string)shown["Endpoint"]!["VirtualIPs"]![0]!["Addr"]!, Does.Match(@"^10\.0\.1\.\d+/24$"));
+        Assert.That((string)shown["Endpoint"]!["VirtualIPs"]![1]!["Addr"]!, Does.Match(@"^10\.0\.0\.\d+/24$"), "on ingress");
         Assert.That(shown["Endpoint"]!["Ports"]!.ToJsonString(), Is.EqualTo("""
             [{"Protocol":"tcp","TargetPort":80,"PublishedPort":8080,"PublishMode":"ingress"},{"Protocol":"tcp","TargetPort":81,"PublishMode":"host"}]
             """.Trim()));

@@ -138,6 +138,24 @@ public sealed class HostSettingsTests
         Assert.That(Host.Network.Description.TakenPorts.ToArray(), Has.Length.EqualTo(reported).And.All.StartsWith($"tcp/{end} "));
     }
 
+    [Test]
+    public async Task A_task_with_strict_rp_filter_is_reached_on_its_second_interface()
+    {
+        _lab.AddNetwork(2, "back", isInternal: true);
+        _lab.TaskSetup = "echo 1 | tee /proc/sys/net/ipv4/conf/*/rp_filter";
+        await _lab.StartAsync(1, "web", "back", RouterLab.Network);
+        Assert.That(await AskAsync(8080), Is.EqualTo(Answer));
+    }
+
+    [Test]
+    public async Task A_node_reports_the_routes_of_all_tables_but_no_default_route()
+    {
+        await StartAsync();
+        await OnHostAsync("ip route add 0.0.0.0/1 dev eth0; ip route add 10.8.0.0/16 dev eth0 table 52");
+        await Eventually.True("the new route", () => Host.Network.Description.Routes.Contains("10.8.0.0/16"));
+        Assert.That(Host.Network.Description.Routes, Is.EqualTo(new[] { "10.8.0.0/16", "10.97.0.0/24", "10.97.0.1/32" }));
+    }
+
     private Task<LabTask> StartAsync() => _lab.StartAsync(1, "web", RouterLab.Network);
 
     private Task<string> AskAsync(int port) => RouterLab.AskAsync(_lab.ClientSpace, Host.Address, port);

@@ -37,6 +37,9 @@ internal sealed class RouterLab : IAsyncDisposable
 
     internal Dictionary<string, RoutedService> Services { get; } = [];
 
+    /// <summary>A shell command that runs in each new task's namespace before the task joins its networks.</summary>
+    internal string? TaskSetup { get; set; }
+
     internal static async Task<RouterLab> CreateAsync(int hosts)
     {
         if (!Environment.IsPrivilegedProcess)
@@ -145,6 +148,8 @@ internal sealed class RouterLab : IAsyncDisposable
         }, Process.Start(new ProcessStartInfo("unshare", ["--net", "sleep", "600"]))!);
         _tasks.Add(task);
         await Eventually.True("a namespace of its own", () => SpaceOf($"{task.Process.Id}") != SpaceOf("self"));
+        if (TaskSetup is not null)
+            await RunAsync($"/proc/{task.Process.Id}/ns/net", "sh", "-c", TaskSetup);
         await TellAsync();
         var ready = await Hosts[host - 1].Network.PrepareAsync(new TaskNetworks(
             id,

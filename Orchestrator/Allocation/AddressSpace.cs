@@ -4,26 +4,35 @@ namespace Orchestrator.Allocation;
 
 /// <summary>
 /// The addresses of one family that tasks and services of a network can have, as a ring: without the first and the last
-/// of the subnet, without the gateway, and without those that are others' already.
+/// of each subnet, without the gateway, and without those that are others' already.
 /// </summary>
 internal sealed class AddressSpace
 {
     private readonly AddressBlock _subnet;
-    private readonly UInt128 _first;
-    private readonly UInt128 _last;
+    private readonly (UInt128 First, UInt128 Last)[] _ranges;
+
+    /// <summary>Of the ring, with the withheld addresses.</summary>
+    private readonly UInt128 _length;
 
     /// <summary>Addresses between the first and the last that nobody gets.</summary>
     private readonly HashSet<UInt128> _withheld;
 
     /// <param name="range">the part of the subnet that may be given; the subnet itself: all of it</param>
     /// <param name="withheld">gateway and others</param>
-    public AddressSpace(AddressBlock subnet, AddressBlock range, IEnumerable<UInt128> withheld)
+    /// <param name="extra">subnets that follow in the ring</param>
+    public AddressSpace(
+        AddressBlock subnet, AddressBlock range, IEnumerable<UInt128> withheld, IEnumerable<AddressBlock> extra)
     {
         _subnet = subnet;
-        _first = UInt128.Max(range.First, subnet.First + 1);
-        _last = UInt128.Min(range.Last, subnet.Last - 1);
+        _ranges =
+        [
+            (UInt128.Max(range.First, subnet.First + 1), UInt128.Min(range.Last, subnet.Last - 1)),
+            .. extra.Select(block => (block.First + 1, block.Last - 1)),
+        ];
+        foreach (var (first, last) in _ranges)
+            _length += last < first ? 0 : last - first + 1;
         _withheld = [.. withheld.Where(IsBetween)];
-        Count = _last < _first ? 0 : _last - _first + 1 - (UInt128)_withheld.Count;
+        Count = _length - (UInt128)_withheld.Count;
     }
 
     /// <summary>How many there are, taken or not.</summary>
@@ -37,15 +46,22 @@ internal sealed class AddressSpace
         network.Subnet6.Length == 0 ? null : Of(network, network.Subnet6, network.Gateway6);
 
     /// <summary>The address at this place of the ring; beyond its end it goes on from the beginning.</summary>
-    public UInt128 At(UInt128 place) => GivenFrom(_first + (place % (_last - _first + 1)));
+    public UInt128 At(UInt128 place)
+    {
+        place %= _length;
+        var at = 0;
+        for (; place > _ranges[at].Last - _ranges[at].First; at++)
+            place -= _ranges[at].Last - _ranges[at].First + 1;
+        return GivenFrom(_ranges[at].First + place);
+    }
 
-    public UInt128 After(UInt128 address) => GivenFrom(IsBetween(address) && address < _last ? address + 1 : _first);
+    public UInt128 After(UInt128 address) => GivenFrom(Next(address));
 
     /// <summary>The address with this number in the subnet if it can be given, else some other one.</summary>
     public UInt128 Numbered(UInt128 number) =>
-        IsBetween(_subnet.First + number) ? GivenFrom(_subnet.First + number) : At(number);
+        IsBetween(unchecked(_subnet.First + number)) ? GivenFrom(_subnet.First + number) : At(number);
 
-    public UInt128 NumberOf(UInt128 address) => address - _subnet.First;
+    public UInt128 NumberOf(UInt128 address) => unchecked(address - _subnet.First);
 
     public string TextOf(UInt128 address) => _subnet.TextOf(address);
 
@@ -53,11 +69,25 @@ internal sealed class AddressSpace
     private UInt128 GivenFrom(UInt128 address)
     {
         for (var tries = _withheld.Count; tries > 0 && _withheld.Contains(address); tries--)
-            address = address < _last ? address + 1 : _first;
+            address = Next(address);
         return address;
     }
 
-    private bool IsBetween(UInt128 address) => address >= _first && address <= _last;
+    private UInt128 Next(UInt128 address)
+    {
+        var at = RangeOf(address);
+        return at >= 0 && address < _ranges[at].Last ? address + 1 : _ranges[(at + 1) % _ranges.Length].First;
+    }
+
+    private bool IsBetween(UInt128 address) => RangeOf(address) >= 0;
+
+    private int RangeOf(UInt128 address)
+    {
+        for (var at = 0; at < _ranges.Length; at++)
+            if (address >= _ranges[at].First && address <= _ranges[at].Last)
+                return at;
+        return -1;
+    }
 
     private static AddressSpace Of(SwarmNetwork network, string subnet, string gateway)
     {
@@ -66,6 +96,7 @@ internal sealed class AddressSpace
             AddressBlock.TryParse(pool.Subnet, out var asked, out _) && asked == block) ?? new AddressPool();
         return new AddressSpace(
             block, pool.Range.Length > 0 ? AddressBlock.Parse(pool.Range) : block,
-            pool.Reserved.Values.Append(gateway).Select(AddressBlock.ParseAddress));
+            pool.Reserved.Values.Append(gateway).Select(AddressBlock.ParseAddress),
+            block.IsIpv6 ? [] : network.ExtraSubnets.Select(AddressBlock.Parse));
     }
 }

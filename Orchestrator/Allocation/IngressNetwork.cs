@@ -11,13 +11,16 @@ public sealed record IngressNetwork(SwarmNetwork Network, Cluster Cluster)
     public const string Name = "ingress";
 
     /// <param name="state">without the network; empty where the cluster is only being made</param>
-    public static IngressNetwork New(StateSnapshot state, Cluster cluster, NetworkId id, DateTimeOffset now)
+    /// <param name="founder">the first node, which is not in the state yet</param>
+    public static IngressNetwork New(
+        StateSnapshot state, Cluster cluster, NetworkId id, DateTimeOffset now, Node? founder = null)
     {
         var wanted = new SwarmNetwork
         {
             Id = id, Meta = ObjectMeta.New(now), Spec = new NetworkSpec { Name = Name, Ingress = true },
         };
-        var isMade = Subnets.TryAllocate(state, cluster, wanted, out var network, out var problem);
+        IEnumerable<Node> nodes = founder is null ? state.Nodes.Values : [founder];
+        var isMade = Subnets.TryAllocate(state, cluster, nodes, wanted, out var network, out var problem);
         Invariant.Require(isMade, $"pools that were checked have room for the first network, but {problem}");
         return new IngressNetwork(network!, cluster with { LastNetwork = network!.Number });
     }

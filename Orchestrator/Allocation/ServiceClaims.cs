@@ -18,8 +18,24 @@ public static class ServiceClaims
         if (problem is not null || !PublishedPorts.TryChoose(state, wanted, out var ports, out problem)
             || !TryFindAddresses(state, wanted, out var addresses, out problem))
             return false;
+        if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
+            addresses = addresses.Add(ingress);
         service = wanted with { VirtualAddresses = addresses, IngressPorts = ports };
         return true;
+    }
+
+    /// <summary>Like <see cref="TryAllocate"/>, but grows networks that are full.</summary>
+    /// <param name="growth">goes last in the transaction, whose other changes require the networks' versions</param>
+    public static bool TryAllocateGrowing(
+        StateSnapshot state, Service wanted, [NotNullWhen(true)] out Service? service,
+        out ImmutableArray<Change> growth, [NotNullWhen(false)] out string? problem)
+    {
+        growth = [];
+        if (TryAllocate(state, wanted, out service, out problem))
+            return true;
+        growth = NetworkGrowth.Of(state, state.NetworksOf(wanted.Spec));
+        return !growth.IsEmpty && StateStore.After(state, new Transaction { Changes = growth }, out _) is { } grown
+            && TryAllocate(grown, wanted, out service, out problem);
     }
 
     private static string? ProblemOfNetworks(StateSnapshot state, ServiceSpec spec)
@@ -43,6 +59,19 @@ public static class ServiceClaims
             : null;
     }
 
+    /// <summary>
+    /// Docker's API shows an ingress address for every service that publishes ports. No traffic uses it when the
+    /// service has other networks, so a full ingress network is no error.
+    /// </summary>
+    private static NetworkAddress? IngressAddress(
+        StateSnapshot state, ServiceId service, ImmutableArray<NetworkAddress> others)
+    {
+        if (state.IngressNetwork is not { } ingress || others.Any(address => address.Network == ingress.Id))
+            return null;
+        return state.Service(service)?.VirtualAddresses.FirstOrDefault(address => address.Network == ingress.Id)
+            ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
+    }
+
     private static bool TryFindAddresses(
         StateSnapshot state, Service wanted, out ImmutableArray<NetworkAddress> addresses,
         [NotNullWhen(false)] out string? problem)
@@ -57,7 +86,7 @@ public static class ServiceClaims
             if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "
-                    + "what does not need it, use --endpoint-mode dnsrr, or make a larger network";
+                    + $"what does not need it, use --endpoint-mode dnsrr, or {NetworkGrowth.RemedyFor(state, network)}";
                 return false;
             }
             addresses = addresses.Add(address);

@@ -35,8 +35,12 @@ public static class Subnets
         [NotNullWhen(false)] out string? problem)
     {
         Invariant.Require(state.Cluster is not null, "networks are of a cluster");
-        return TryAllocate(state, state.Cluster, wanted, out network, out problem);
+        return TryAllocate(state, state.Cluster, state.Nodes.Values, wanted, out network, out problem);
     }
+
+    /// <summary>The network's IPv4 subnets, oldest first; none if an engine assigns its addresses.</summary>
+    internal static IEnumerable<AddressBlock> Of(SwarmNetwork network) =>
+        network.Subnet.Length == 0 ? [] : network.ExtraSubnets.Prepend(network.Subnet).Select(AddressBlock.Parse);
 
     /// <summary>What is wrong with the pools that subnets are to be taken from; null when nothing is.</summary>
     /// <param name="size">prefix of each subnet</param>
@@ -61,8 +65,8 @@ public static class Subnets
     }
 
     internal static bool TryAllocate(
-        StateSnapshot state, Cluster cluster, SwarmNetwork wanted, [NotNullWhen(true)] out SwarmNetwork? network,
-        [NotNullWhen(false)] out string? problem)
+        StateSnapshot state, Cluster cluster, IEnumerable<Node> nodes, SwarmNetwork wanted,
+        [NotNullWhen(true)] out SwarmNetwork? network, [NotNullWhen(false)] out string? problem)
     {
         network = null;
         var numbered = wanted with { Number = cluster.LastNetwork + 1 };
@@ -74,11 +78,12 @@ public static class Subnets
         problem = ProblemOfPools(state, wanted.Spec, out var asked);
         if (problem is not null)
             return false;
-        if ((asked.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec)) is not { } pool)
+        if ((asked.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
         {
             problem = "could not find an available, non-overlapping IPv4 subnet: all of "
-                + $"{string.Join(", ", PoolsOf(cluster.Spec))} are in use, /{cluster.Spec.SubnetSize} each; remove "
-                + "networks that nobody needs (swarmnet network prune), or choose one outside with --subnet";
+                + $"{string.Join(", ", FreeSubnets.PoolsOf(cluster.Spec))} are in use, /{cluster.Spec.SubnetSize} "
+                + "each; remove networks that nobody needs (swarmnet network prune), or "
+                + "choose one outside with --subnet";
             return false;
         }
         network = numbered with { Subnet = pool.Subnet.ToString(), Gateway = pool.Subnet.TextOf(pool.Gateway) };
@@ -112,9 +117,8 @@ public static class Subnets
             if (asked.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
                 return $"invalid subnet {pool.Subnet}: a network has one {subnet.Family} subnet, and {other.Subnet} is "
                     + "named already";
-            if (OverlappedBy(state, subnet) is { } network)
-                return $"invalid subnet {pool.Subnet}: it overlaps "
-                    + $"{(subnet.IsIpv6 ? network.Subnet6 : network.Subnet)} of network {network.Spec.Name}";
+            if (Overlapping(state, subnet).FirstOrDefault() is { } overlap)
+                return $"invalid subnet {pool.Subnet}: it overlaps {overlap}";
             asked.Add(new AskedSubnet(subnet, gateway));
         }
         return null;
@@ -185,7 +189,7 @@ public static class Subnets
             withheld.Add(address);
         }
         var range = pool.Range.Length > 0 ? AddressBlock.Parse(pool.Range) : subnet;
-        return new AddressSpace(subnet, range, withheld).Count > 0
+        return new AddressSpace(subnet, range, withheld, []).Count > 0
             ? null
             : $"invalid {(pool.Range.Length > 0 ? $"ip-range {pool.Range}" : $"subnet {pool.Subnet}")}: it leaves no "
                 + "address for a task";
@@ -200,54 +204,16 @@ public static class Subnets
         return subnet.Contains(address) ? null : $"parent subnet {subnet} doesn't contain this address";
     }
 
-    private static SwarmNetwork? OverlappedBy(StateSnapshot state, AddressBlock subnet)
-    {
-        foreach (var network in state.Networks.Values)
-            if ((subnet.IsIpv6 ? network.Subnet6 : network.Subnet) is { Length: > 0 } other
-                && AddressBlock.Parse(other).Overlaps(subnet))
-                return network;
-        return null;
-    }
+    private static IEnumerable<string> Overlapping(StateSnapshot state, AddressBlock subnet) =>
+        from network in state.Networks.Values
+        from other in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6)
+        where other.Length > 0 && AddressBlock.Parse(other).Overlaps(subnet)
+        select $"{other} of network {network.Spec.Name}";
 
-    private static ImmutableArray<string> PoolsOf(ClusterSpec spec) =>
-        spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools;
-
-    /// <summary>
-    /// The first that no network has. One with a node's own address is taken only when there is no other: its tasks
-    /// could not reach the hosts there.
-    /// </summary>
-    private static AskedSubnet? FreeSubnet(StateSnapshot state, ClusterSpec spec)
-    {
-        AddressBlock[] taken =
-        [
-            .. state.Networks.Values.Where(network => network.Subnet.Length > 0)
-                .Select(network => AddressBlock.Parse(network.Subnet)),
-        ];
-        return FreeSubnet(spec, [.. taken, .. HostsOf(state)]) ?? FreeSubnet(spec, taken);
-    }
-
-    private static AskedSubnet? FreeSubnet(ClusterSpec spec, AddressBlock[] taken)
-    {
-        Array.Sort(taken, (a, b) => a.First.CompareTo(b.First));
-        foreach (var pool in PoolsOf(spec).Select(AddressBlock.Parse))
-        {
-            var next = AddressBlock.Of(pool.First, spec.SubnetSize, isIpv6: false);
-            foreach (var other in taken)
-                if (other.Overlaps(next))
-                    next = AddressBlock.Of(UInt128.Max(other.Last, next.Last) + 1, spec.SubnetSize, isIpv6: false);
-            if (pool.Contains(next))
-                return new AskedSubnet(next, next.First + 1);
-        }
-        return null;
-    }
-
-    private static IEnumerable<AddressBlock> HostsOf(StateSnapshot state)
-    {
-        foreach (var node in state.Nodes.Values)
-            foreach (var text in new[] { node.Status.Address, node.Description.Networking?.DataAddress ?? "" })
-                if (AddressBlock.TryParseAddress(text, out var address, out var isIpv6) && !isIpv6)
-                    yield return AddressBlock.Of(address, 32, isIpv6: false);
-    }
+    private static AskedSubnet? FreeSubnet(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes) =>
+        new FreeSubnets(state, spec, nodes).Take(spec.SubnetSize) is { } subnet
+            ? new AskedSubnet(subnet, subnet.First + 1)
+            : null;
 
     /// <summary>
     /// A local one as RFC 4193 has it: the cluster's 40 bits are the same for all its networks and, most likely, no

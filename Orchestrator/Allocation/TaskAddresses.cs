@@ -50,13 +50,15 @@ public sealed class TaskAddresses
 
     private AddressRows RowsOf(SwarmNetwork network)
     {
-        if (!_networks.TryGetValue(network.Id, out var rows))
+        if (!_networks.TryGetValue(network.Id, out var rows)
+            || (rows.Run != _run && rows.ExtraSubnets != network.ExtraSubnets.Length))
         {
             var newest = NewestOn(network.Id);
             rows = new AddressRows(
                 new AddressRow(network.Id, AddressSpace.Of(network), newest?.Address),
-                AddressSpace.Of6(network) is { } space6 ? new AddressRow(network.Id, space6, newest?.Address6) : null);
-            _networks.Add(network.Id, rows);
+                AddressSpace.Of6(network) is { } space6 ? new AddressRow(network.Id, space6, newest?.Address6) : null,
+                network.ExtraSubnets.Length);
+            _networks[network.Id] = rows;
         }
         if (rows.Run != _run)
         {
@@ -86,7 +88,7 @@ public sealed class TaskAddresses
 
     /// <param name="First">IPv4</param>
     /// <param name="Second">IPv6</param>
-    private sealed record AddressRows(AddressRow First, AddressRow? Second)
+    private sealed record AddressRows(AddressRow First, AddressRow? Second, int ExtraSubnets)
     {
         public long Run { get; set; }
     }

@@ -23,6 +23,8 @@ internal static class NodeChanges
             description = description with { Abilities = AgentAbilities.None };
         if (state.Level < Formats.Volumes && description.Volumes is not null)
             description = description with { Volumes = null };
+        if (state.Level < Formats.Volumes && description.Networking is { } full)
+            description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady
             ? node.Status with { Address = address }

@@ -155,6 +155,7 @@ internal sealed record RouteTable
         Number = network.Number,
         Name = network.Spec.Name,
         Subnet = network.Subnet,
+        ExtraSubnets = network.ExtraSubnets,
         Gateway = network.Gateway,
         Subnet6 = network.Subnet6,
         HidesIpv6 = !network.Spec.Ipv6,

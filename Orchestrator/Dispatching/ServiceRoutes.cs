@@ -69,7 +69,7 @@ internal sealed record ServiceRoutes
                 Service = task.ServiceId,
                 Name = state.NameOf(task),
                 Node = node.Number,
-                Addresses = task.Addresses,
+                Addresses = DefaultRouteFirst(state, task.Addresses),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
                 IsWanted = IsWanted(task),
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
@@ -81,6 +81,15 @@ internal sealed record ServiceRoutes
                     : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
             }
             : null;
+
+    /// <summary>
+    /// Published ports lead to the first address, which must be on the interface that replies leave by: otherwise
+    /// <c>rp_filter</c> drops the request, and a UDP reply has the wrong source.
+    /// </summary>
+    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(
+        StateSnapshot state, ImmutableArray<NetworkAddress> addresses) => addresses.Length == 1
+        ? addresses
+        : [.. addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })];
 
     /// <summary>What is published anew with another target leads to the former one at tasks of before.</summary>
     /// <param name="own">as the task was made</param>

@@ -1,6 +1,7 @@
 using Orchestrator.Allocation;
 using Orchestrator.Api;
 using Orchestrator.Model;
+using Orchestrator.Networking;
 using Orchestrator.Security;
 using Orchestrator.Store;
 
@@ -56,8 +57,10 @@ internal sealed class ClusterFounder : IDisposable
             Status = new NodeStatus { Since = context.Now },
             ManagerAddress = managerAddress,
         };
+        var routed = new NodeDescription { Networking = new NodeNetworking { Routes = HostRoutes.Read() } };
         var ingress = IngressNetwork.New(
-            StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now);
+            StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now,
+            node with { Description = routed });
         // There is no older manager: a new cluster has all that this version knows.
         return Transaction.Of(Change.Create(ingress.Cluster), Change.Create(ingress.Network), Change.Create(node)) with
         {

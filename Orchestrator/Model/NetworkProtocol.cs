@@ -247,4 +247,10 @@ public sealed record NodeNetworking
 
     /// <summary>Published ports that lead to no task there, each with why: <c>tcp/80 nginx (812)</c> has it.</summary>
     [Key(3)] public ImmutableArray<string> TakenPorts { get; init; } = [];
+
+    /// <summary>IPv4 prefixes that the host has routes or addresses in, without default routes.</summary>
+    [Key(4)] public ImmutableArray<string> Routes { get; init; } = [];
+
+    /// <summary>The node understands <see cref="RoutedNetwork.ExtraSubnets"/>.</summary>
+    [Key(5)] public bool SupportsExtraSubnets { get; init; }
 }

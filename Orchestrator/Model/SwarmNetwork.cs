@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Model;
 
-/// <summary>A network that tasks on all nodes can join. It never changes, since tasks carry its addresses.</summary>
+/// <summary>A network that tasks on all nodes can join. It changes only by gaining subnets.</summary>
 [MessagePackObject]
 public sealed record SwarmNetwork : IStoreObject
 {
@@ -27,6 +27,9 @@ public sealed record SwarmNetwork : IStoreObject
     [Key(6)] public string Subnet6 { get; init; } = "";
 
     [Key(7)] public string Gateway6 { get; init; } = "";
+
+    /// <summary>IPv4 subnets added as the network grew, oldest first. They share <see cref="Gateway"/>.</summary>
+    [Key(8)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
 
     public string Key => Id.Value;
 

@@ -57,6 +57,11 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
             var pair = NetworkPair.OfProcess(task, place, pid, attachment);
             await MakeAsync(pair, ct => programs.RunAsync($"/proc/{pid}/ns/net", Ip, pair.Inside(), ct), ct);
         }
+
+        // The namespace inherits the host's rp_filter. Strict mode drops translated packets on the other interfaces.
+        if (attachments.Length > 1)
+            await programs.RunAsync(
+                $"/proc/{pid}/ns/net", ["sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter"], "", ct);
     }
 
     /// <returns>how the container joined; null when it did not, or has left</returns>

@@ -290,6 +290,7 @@ internal sealed partial class NetworkWork : IDisposable
         var former = AddressesOf((_rotation ?? view).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected);
         var unused = redirected.ToHashSet();
+        redirected.ExceptWith(known);
 
         // A daemon before this one may have known others.
         var subnets = wishes.Networks

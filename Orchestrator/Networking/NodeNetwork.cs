@@ -59,6 +59,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             DataAddress = settings.DataAddress,
             Error = NetworkAbility.Words(Environment.IsPrivilegedProcess, ProgramFiles.Has),
+            Routes = HostRoutes.Read(settings.HostSpace),
+            SupportsExtraSubnets = true,
         };
     }
 
@@ -270,6 +272,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 lookedAt = _time.GetTimestamp();
             try
             {
+                var routes = HostRoutes.Read(_settings.HostSpace);
+                Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
                 await KeepOnceAsync(look, ct);
                 failures = 0;
             }

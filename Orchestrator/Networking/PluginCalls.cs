@@ -138,7 +138,8 @@ internal sealed class PluginCalls(
         List<JsonNode> routes =
         [
             Route($"{attachment.Gateway}/32", OnLink),
-            Route($"{attachment.Subnet}", ToGateway, $"{attachment.Gateway}"),
+            .. attachment.ExtraSubnets.Prepend(attachment.Subnet)
+                .Select(subnet => Route($"{subnet}", ToGateway, $"{attachment.Gateway}")),
         ];
         if (attachment.Gateway6 is not null)
         {

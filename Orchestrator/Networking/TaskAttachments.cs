@@ -64,6 +64,7 @@ internal static class TaskAttachments
                 Gateway = IPAddress.Parse(on.Gateway),
                 Network = on.Number,
                 Subnet = IPNetwork.Parse(on.Subnet),
+                ExtraSubnets = on.Ingress ? [] : [.. on.ExtraSubnets.Select(IPNetwork.Parse)],
                 Mtu = mtu,
                 Address6 = own.Address6.Length == 0 ? null : IPAddress.Parse(own.Address6),
                 Gateway6 = own.Address6.Length == 0 ? null : IPAddress.Parse(on.Gateway6),

@@ -21,7 +21,10 @@ internal static class SchedulingEvents
         // An address is free again, as after a task.
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
         Table.Volumes => WakeEvents.Volumes,
-        Table.Revisions or Table.Networks or Table.Secrets or Table.Configs or Table.PageTokens or Table.Hooks
+        Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
+            ? WakeEvents.TaskEnds
+            : WakeEvents.None,
+        Table.Revisions or Table.Secrets or Table.Configs or Table.PageTokens or Table.Hooks
             or Table.ServiceHooks => WakeEvents.None,
     };
 

@@ -23,6 +23,8 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
         return null;
     }
 
+    public string RemedyFor(SwarmNetwork full) => NetworkGrowth.RemedyFor(state, full);
+
     /// <summary>An address on each network, for one task.</summary>
     public ImmutableArray<NetworkAddress> Take(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];

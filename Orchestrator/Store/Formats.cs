@@ -62,6 +62,8 @@ public static class Formats
 
     private static bool NeedsFormat10(IStoreObject? value) => value switch
     {
+        SwarmNetwork { ExtraSubnets.IsEmpty: false } => true,
+        Node { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => true,
         AttachedContainer container => !container.Names.IsEmpty,
         Node { Description.Volumes: not null } => true,
         Node { Status.IsDataPathDown: true } => true,

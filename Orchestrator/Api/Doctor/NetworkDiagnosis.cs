@@ -16,29 +16,28 @@ internal static class NetworkDiagnosis
 
     private const int MostNamed = 10;
 
-    /// <summary>Nothing for a cluster that uses no networks.</summary>
+    /// <summary>Only route conflicts for a cluster that uses no networks.</summary>
     /// <param name="examined">a node that was looked at by itself: what it says is known</param>
     public static IEnumerable<Finding> Of(StateSnapshot state, NodeId? examined = null)
     {
         if (state.Cluster is not { } cluster || state.Networks.Values.All(network => network.Spec.Ingress)
             && state.Services.Values.All(service => service.IngressPorts.IsEmpty))
-            return [];
+            return OfRoutes(state);
         return
         [
             OfPools(state, cluster.Spec),
             .. state.Networks.Values.Where(network => network.Subnet.Length > 0)
                 .Select(network => OfAddresses(state, network)).OfType<Finding>(),
+            .. OfRoutes(state),
             .. OfNodes(state, examined),
         ];
     }
 
     private static Finding OfPools(StateSnapshot state, ClusterSpec spec)
     {
-        var pools = (spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools).Select(AddressBlock.Parse)
-            .ToArray();
+        var pools = FreeSubnets.PoolsOf(spec).Select(AddressBlock.Parse).ToArray();
         var all = pools.Sum(pool => SubnetsIn(pool, spec.SubnetSize));
-        var used = state.Networks.Values.Where(network => network.Subnet.Length > 0)
-            .Select(network => AddressBlock.Parse(network.Subnet)).Where(subnet => pools.Any(subnet.Overlaps))
+        var used = state.Networks.Values.SelectMany(Subnets.Of).Where(subnet => pools.Any(subnet.Overlaps))
             .Sum(subnet => SubnetsIn(subnet, spec.SubnetSize));
         var percent = Percent(used, all);
         var what = string.Create(CultureInfo.InvariantCulture,
@@ -54,8 +53,7 @@ internal static class NetworkDiagnosis
     private static Finding? OfAddresses(StateSnapshot state, SwarmNetwork network)
     {
         var all = (long)UInt128.Min(AddressSpace.Of(network).Count, long.MaxValue);
-        var prefix = Claim.OnNetwork(network.Id);
-        var used = state.Claims.StartingWith(prefix).LongCount(claim => claim.Key.AsSpan(prefix.Length).Contains('.'));
+        var used = NetworkGrowth.UsedOn(state, network);
         var percent = Percent(used, all);
         return percent < NearlyFullPercent
             ? null
@@ -63,8 +61,23 @@ internal static class NetworkDiagnosis
                 string.Create(CultureInfo.InvariantCulture,
                     $"services and tasks have {used} of the {all} addresses of network {network.Spec.Name}"),
                 percent < FullPercent ? "soon its services get no new tasks" : "its services get no new tasks",
-                $"make a larger network (--subnet with a prefix below {network.Subnet.Split('/')[^1]}), and move "
-                + "services there with service update --network-add and --network-rm");
+                NetworkGrowth.RemedyFor(state, network));
+    }
+
+    /// <summary>A node may join, or gain a route, after a subnet was chosen.</summary>
+    private static IEnumerable<Finding> OfRoutes(StateSnapshot state)
+    {
+        var routes = state.Nodes.Values.SelectMany(FreeSubnets.RoutesOf, (node, route) => (Node: node, Route: route))
+            .ToLookup(known => known.Route, known => known.Node);
+        return from network in state.Networks.Values
+               from subnet in Subnets.Of(network)
+               let conflicts = routes.Where(route => route.Key.Overlaps(subnet)).ToArray()
+               where conflicts.Length > 0
+               select new Finding(Severity.Warn, "addresses",
+                   $"subnet {subnet} of network {network.Spec.Name} overlaps the route to {conflicts[0].Key} on "
+                   + Names([.. conflicts[0].DistinctBy(node => node.Id)]),
+                   "tasks on this network may not reach machines that have addresses in that subnet",
+                   "remove the network and create it again, without --subnet or with another one");
     }
 
     private static IEnumerable<Finding> OfNodes(StateSnapshot state, NodeId? examined)

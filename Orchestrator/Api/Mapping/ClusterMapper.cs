@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Allocation;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
@@ -29,7 +30,7 @@ internal static class ClusterMapper
         UpdatedAt = cluster.Meta.UpdatedAt,
         Spec = Write(cluster.Spec),
         TlsInfo = trust,
-        DefaultAddrPool = Wire.OrNull(cluster.Spec.AddressPools),
+        DefaultAddrPool = FreeSubnets.PoolsOf(cluster.Spec),
         SubnetSize = (uint)cluster.Spec.SubnetSize,
         DataPathPort = (uint)cluster.Spec.DataPort,
         JoinTokens = withTokens ? new() { Worker = cluster.WorkerToken, Manager = cluster.ManagerToken } : null,

@@ -119,7 +119,7 @@ internal static class NetworkMapper
     /// <summary>Addresses with the prefix lengths of their subnets, <c>10.0.1.7/24</c>.</summary>
     public static IEnumerable<string> Addresses(SwarmNetwork network, NetworkAddress address)
     {
-        yield return WithPrefix(address.Address, network.Subnet);
+        yield return WithPrefix(address.Address, SubnetOf(network, address));
         if (address.Address6.Length > 0 && network.Spec.Ipv6)
             yield return WithPrefix(address.Address6, network.Subnet6);
     }
@@ -171,6 +171,8 @@ internal static class NetworkMapper
                 ?? new AddressPool();
             yield return asked with { Subnet = subnet, Gateway = gateway };
         }
+        foreach (var subnet in network.ExtraSubnets)
+            yield return new AddressPool { Subnet = subnet };
     }
 
     private static StoredPoolDto Stored(AddressPool pool) => new()
@@ -202,7 +204,7 @@ internal static class NetworkMapper
     {
         Name = name,
         MacAddress = MacAddress(address.Address),
-        Ipv4Address = WithPrefix(address.Address, network.Subnet),
+        Ipv4Address = WithPrefix(address.Address, SubnetOf(network, address)),
         Ipv6Address = address.Address6.Length > 0 && network.Spec.Ipv6
             ? WithPrefix(address.Address6, network.Subnet6)
             : "",
@@ -237,6 +239,9 @@ internal static class NetworkMapper
 
     private static NetworkAddress AddressOf(ServiceTask task, SwarmNetwork network) =>
         task.Addresses.First(address => address.Network == network.Id);
+
+    private static string SubnetOf(SwarmNetwork network, NetworkAddress address) => network.ExtraSubnets.FirstOrDefault(
+        subnet => IPNetwork.Parse(subnet).Contains(IPAddress.Parse(address.Address))) ?? network.Subnet;
 
     private static string WithPrefix(string address, string subnet) =>
         address + subnet[Math.Max(subnet.IndexOf('/', StringComparison.Ordinal), 0)..];

@@ -74,29 +74,13 @@ internal static class ServiceMapper
         };
     }
 
+    /// <summary>Only networks on which the service has an address: Prometheus rejects an entry without one.</summary>
     private static IEnumerable<VirtualIpDto> VirtualAddresses(StateSnapshot state, Service service) =>
-    [
-        .. from address in service.VirtualAddresses
-           let network = state.Network(address.Network)
-           where network is not null
-           from text in NetworkMapper.Addresses(network, address)
-           select new VirtualIpDto { NetworkId = network.Id.Value, Addr = text },
-        .. from network in NetworksWithoutAddress(state, service) select new VirtualIpDto { NetworkId = network },
-    ];
-
-    /// <summary>
-    /// Docker names them too: those of the nodes themselves, and the one that leads to published ports of a service
-    /// with networks, which needs no address of its own there.
-    /// </summary>
-    private static IEnumerable<string> NetworksWithoutAddress(StateSnapshot state, Service service)
-    {
-        if (service.Spec.Endpoint?.Mode != EndpointMode.DnsRoundRobin)
-            foreach (var joined in service.Spec.Template.Networks.Where(joined => NodeNetworks.Has(joined.Network)))
-                yield return joined.Network;
-        if (!service.IngressPorts.IsEmpty && state.IngressNetwork is { } ingress
-            && service.VirtualAddresses.All(address => address.Network != ingress.Id))
-            yield return ingress.Id.Value;
-    }
+        from address in service.VirtualAddresses
+        let network = state.Network(address.Network)
+        where network is not null
+        from text in NetworkMapper.Addresses(network, address)
+        select new VirtualIpDto { NetworkId = network.Id.Value, Addr = text };
 
     private static JobStatusDto Job(JobStatus job, Service service, DateTimeOffset now) => new()
     {

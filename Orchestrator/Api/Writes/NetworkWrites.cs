@@ -6,7 +6,7 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Api.Writes;
 
-/// <summary>Creates and removes networks. Nothing else can happen to one.</summary>
+/// <summary>Creates and removes networks.</summary>
 internal static class NetworkWrites
 {
     /// <summary>

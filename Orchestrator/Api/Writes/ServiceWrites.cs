@@ -51,7 +51,7 @@ internal static class ServiceWrites
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
         DependencyValidator.CheckRing(asked, state);
-        return Revisions.First(state, Connected(state, asked));
+        return Revisions.First(state, Connected(state, asked, out var growth)).AddRange(growth);
     }
 
     /// <summary>What older managers cannot read or do.</summary>
@@ -77,10 +77,10 @@ internal static class ServiceWrites
     }
 
     /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
-    private static Service Connected(StateSnapshot state, Service service)
+    private static Service Connected(StateSnapshot state, Service service, out ImmutableArray<Change> growth)
     {
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        return ServiceClaims.TryAllocate(state, service, out var connected, out var problem)
+        return ServiceClaims.TryAllocateGrowing(state, service, out var connected, out growth, out var problem)
             ? connected
             : throw ApiException.Bad(problem);
     }
@@ -197,7 +197,7 @@ internal static class ServiceWrites
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} goes on, and its label "
                 + $"{LabelNames.ScheduleOverlap} forbids another beside it: wait for its end");
         DependencyValidator.CheckRing(next, state);
-        return Revisions.Next(state, old, Connected(state, next), begins, message, now);
+        return Revisions.Next(state, old, Connected(state, next, out var growth), begins, message, now).Concat(growth);
     }
 
     private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>

@@ -46,11 +46,10 @@ internal static class ServicePorts
         var published = written.Published.Length > 0 ? ParseRange(written.Published) : (PortRange?)null;
         if (written.HostIp.Length > 0 && !IPAddress.TryParse(written.HostIp, out _))
             throw new FormatException($"\"{Shown.Short(text.Text)}\" has too many parts: {Example}");
-        if (written.HostIp.Length > 0)
-            service.Warning(Key, $"the address {Shown.Short(written.HostIp)} has no effect: the port is open on all "
-                + "addresses of all nodes. For an address of the nodes that run a task write { target: "
-                + $"{written.Target}, published: {written.Published}, mode: host, host_ip: {written.HostIp} }}",
-                text.Place);
+        var address = written.HostIp.Length > 0 ? ParseAddress(written.HostIp) : "";
+        var isLocal = IsSpecific(address);
+        if (isLocal)
+            service.Warning(Key, HostModeWarning(address), text.Place);
         if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
             throw new FormatException(
                 $"{outside.Count} published ports do not match {target.Count} ports of the container");
@@ -59,7 +58,9 @@ internal static class ServicePorts
             Protocol = protocol,
             TargetPort = target.First + (target.Count == 1 ? 0 : (uint)i),
             PublishedPort = published is { } range ? range.First + (uint)i : 0,
-            PublishMode = "ingress",
+            PublishMode = isLocal ? "host" : "ingress",
+            HostIp = isLocal ? address : null,
+            PublishedPortEnd = isLocal ? 0 : null,
         });
     }
 
@@ -69,7 +70,12 @@ internal static class ServicePorts
             "target is missing: the port within the container");
         var published = port.Text("published") is { Length: > 0 } outside and not "0" ? ParseRange(outside) : default;
         var mode = Mode(port);
-        var address = port.Text("host_ip");
+        var address = port.Text("host_ip") is { Length: > 0 } written ? ParseAddress(written) : "";
+        if (mode != "host" && IsSpecific(address))
+        {
+            mode = "host";
+            port.Warning("host_ip", HostModeWarning(address));
+        }
         var planned = new PortConfigDto
         {
             Name = port.Text("name"),
@@ -85,8 +91,7 @@ internal static class ServicePorts
         if (mode == "host")
         {
             // Left out they would mean: as it was.
-            planned.HostIp = address is null ? "" : IPAddress.TryParse(address, out var parsed) ? parsed.ToString()
-                : throw new FormatException($"host_ip: \"{Shown.Short(address)}\" is no IP address");
+            planned.HostIp = address;
             planned.PublishedPortEnd = published.Count > 1 ? published.Last : 0;
         }
         else if (published.Count > 1)
@@ -94,13 +99,19 @@ internal static class ServicePorts
             throw new FormatException(
                 "published is one port; with mode: host it can be a range, of which each task gets one");
         }
-        else if (address is not null)
-        {
-            port.Warning("host_ip", "has no effect: the port is open on all addresses of all nodes; with mode: host it "
-                + "is open on that address of the nodes that run a task");
-        }
         return [planned];
     }
+
+    private static string ParseAddress(string text) => IPAddress.TryParse(text, out var address)
+        ? address.ToString()
+        : throw new FormatException($"host_ip: \"{Shown.Short(text)}\" is no IP address");
+
+    /// <summary>The routing mesh listens on all addresses, so it would open what the file restricts.</summary>
+    private static bool IsSpecific(string address) => address is not ("" or "0.0.0.0" or "::");
+
+    private static string HostModeWarning(string address) =>
+        $"a port on {address} is published with mode: host, so it is open only on nodes that run a task, and each "
+        + "task needs its own node. Remove the address to publish the port on all addresses of all nodes";
 
     private static string Mode(Section port)
     {

@@ -18,8 +18,9 @@ internal static class NetworkRefusals
     {
         var full = group.Networks.FirstFull(group.Request.Networks)!;
         return new(
-            $"all {AddressSpace.Of(full).Count} addresses of network {full.Spec.Name} ({full.Subnet}) are in use",
-            "end tasks on it that are not needed, or give the service a larger network (--subnet)");
+            $"all {AddressSpace.Of(full).Count} addresses of network {full.Spec.Name} "
+                + $"({string.Join(", ", Subnets.Of(full))}) are in use",
+            $"end tasks on it that are not needed, or {group.Networks.RemedyFor(full)}");
     }
 
     public static RefusalDetail PublishedPort(SpecialNodes group)
@@ -39,6 +40,8 @@ internal static class NetworkRefusals
             "upgrade swarmnet there"),
         { Description.Networking.Error: { Length: > 0 } error } => new(
             $"it cannot carry networks: {error}", "see what is wrong there: swarmnet doctor"),
+        { Number: > 0 } => new(
+            "its version of swarmnet does not support networks with several subnets", "upgrade swarmnet there"),
         _ => new("it has no number in the networks yet",
             $"it gets one when it is heard of, if it is not beyond {Defaults.MostNodeNumbers} nodes"),
     };
