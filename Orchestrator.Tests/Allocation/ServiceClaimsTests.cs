@@ -19,7 +19,7 @@ public sealed class ServiceClaimsTests
         var (one, two) = (plane.AddNetwork("one"), plane.AddNetwork("two", spec => spec with { Ipv6 = true }));
         var foreign = plane.AddNetwork("three", spec => spec with { Driver = "macvlan" });
         var service = Added("web", spec => On(spec, one, foreign, two) with { Endpoint = Published(80) });
-        Assert.That(service.VirtualAddresses.Select(address => address.Network), Is.EqualTo(new[] { one.Id, two.Id }));
+        Assert.That(service.VirtualAddresses.Select(address => address.Network), Is.EqualTo(new[] { one.Id, two.Id, plane.State.IngressNetwork!.Id }));
         Assert.That(service.VirtualAddresses[0].Address, Does.StartWith("10.0.1."));
         Assert.That(service.VirtualAddresses[0].Address6, Does.StartWith("fd"), "for clients of published ports");
         Assert.That(service.VirtualAddresses[1].Address6, Does.StartWith("fd"));
