@@ -100,11 +100,12 @@ internal sealed class CrashDisk : ILogDisk
     }
 
     /// <summary>Cuts the power: writes what is left to another directory.</summary>
-    public void Crash(string target)
+    /// <param name="survives">by file name, whether an unflushed change of its directory entry is kept; null: random</param>
+    public void Crash(string target, Func<string, bool>? survives = null)
     {
         Directory.CreateDirectory(target);
         foreach (var (name, file) in _unflushedNames)
-            if (_chance.Next(2) == 0)
+            if (survives?.Invoke(Path.GetFileName(name)) ?? _chance.Next(2) == 0)
                 Set(_kept, name, file);
         foreach (var (path, file) in _kept)
             File.WriteAllBytes(Path.Combine(target, Path.GetFileName(path)), file.Survivor(_chance));

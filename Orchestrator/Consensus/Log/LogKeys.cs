@@ -60,6 +60,9 @@ internal sealed class LogKeys
             + "not hold. Nothing was changed. Files of another directory or another time were mixed. "
             + Corruption.WayOut);
 
+    /// <param name="id">0: the file needs no key</param>
+    public bool Lacks(ulong id) => id != 0 && !Array.Exists(_keys, key => key.Id == id);
+
     /// <summary>Returns when a new active key is durable.</summary>
     public void Rotate()
     {
@@ -71,8 +74,11 @@ internal sealed class LogKeys
     public void Retain(IReadOnlySet<ulong> used)
     {
         var kept = _keys.Where(key => key == Active || used.Contains(key.Id)).ToArray();
-        if (kept.Length < _keys.Length)
-            Save(kept);
+        if (kept.Length == _keys.Length)
+            return;
+        // Deletions must be durable first: otherwise a power cut can bring a file back without its key.
+        _disk.FlushDirectory(Path.GetDirectoryName(_path)!);
+        Save(kept);
     }
 
     private void Save(LogKey[] keys)

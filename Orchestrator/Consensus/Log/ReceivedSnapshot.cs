@@ -107,7 +107,7 @@ internal sealed class ReceivedSnapshot : IDisposable
     {
         using var window = new FileWindow(DataFiles.Receive(home.Directory, index));
         var header = SealedHeader.Read(window.Peek(0, SealedHeader.Size), FileHeader.Received, window.Path);
-        if (header?.Number != index)
+        if (header?.Number != index || home.Keys.Lacks(header.KeyId))
             return null;
         using var cipher = new RecordCipher(header.Cipher(home.Keys, window.Path));
         var (at, length) = ((long)SealedHeader.Size, 0L);

@@ -46,6 +46,20 @@ internal sealed partial class SnapshotFiles(LogHome home)
             home.Disk.FlushDirectory(home.Directory);
     }
 
+    /// <summary>
+    /// Deletes snapshots that are older than the loaded one and whose key is gone. Earlier versions could leave them
+    /// behind at a power cut.
+    /// </summary>
+    public void DropKeyless()
+    {
+        var older = Indexes().Where(index => index < Newest).Select(index => DataFiles.Snapshot(home.Directory, index));
+        foreach (var path in older.Where(path => home.Keys.Lacks(SnapshotFile.KeyId(path))))
+        {
+            LogKeyless(path);
+            home.Disk.Delete(path);
+        }
+    }
+
     /// <summary>Deletes snapshots of another incarnation: a recovery by force began there, or replaced it.</summary>
     public void DropForeign(Membership first)
     {
@@ -107,6 +121,9 @@ internal sealed partial class SnapshotFiles(LogHome home)
 
     [LoggerMessage(LogLevel.Warning, "the snapshot {Path} is of another group of managers than this one: deleted")]
     private partial void LogForeign(string path);
+
+    [LoggerMessage(LogLevel.Warning, "the snapshot {Path} is superseded and its key was rotated out: deleted")]
+    private partial void LogKeyless(string path);
 }
 
 /// <param name="Snapshot">null when none can be read</param>
