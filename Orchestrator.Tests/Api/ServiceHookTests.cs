@@ -43,6 +43,32 @@ public sealed class ServiceHookTests
         await host.DisposeAsync();
     }
 
+    [TestCase("""{"events":[{"action":"pull","target":{"tag":"1"}},{"action":"delete"}]}""")]
+    [TestCase("""{"events":[{"action":"push","target":{"url":"http://registry/v2/app/blobs/sha256:ab"}}]}""")]
+    [TestCase("""{"type":"PULL_ARTIFACT","event_data":{}}""")]
+    [TestCase("""{"specversion":"1.0","type":"harbor.artifact.pulled"}""")]
+    public async Task A_notification_without_a_push_reaches_neither_the_registry_nor_the_rate_limit(string body)
+    {
+        await ServiceAsync();
+        var (_, path) = await CreateAsync();
+        for (var call = 0; call < 20; call++)
+            Assert.That((await CallAsync(path, body)).Status, Is.EqualTo(200));
+        Assert.That(registry.Asked, Is.Empty);
+        Assert.That((bool)(await CallAsync(path)).Json["Changed"]!, Is.True);
+    }
+
+    [TestCase("""{"events":[{"action":"pull"},{"action":"push","target":{"url":"http://registry/v2/blobs/manifests/1"}}]}""")]
+    [TestCase("""{"type":"PUSH_ARTIFACT","event_data":{}}""")]
+    [TestCase("""{"push_data":{"tag":"1"}}""")]
+    [TestCase("""{"events":["push"]}""")]
+    [TestCase("[1]"), TestCase("a=b")]
+    public async Task A_push_or_an_unknown_body_updates_the_service(string body)
+    {
+        await ServiceAsync();
+        var (_, path) = await CreateAsync();
+        Assert.That((bool)(await CallAsync(path, body)).Json["Changed"]!, Is.True);
+    }
+
     [Test]
     public async Task A_new_tag_is_pinned_and_the_history_names_the_hook()
     {

@@ -8,6 +8,23 @@ public sealed class RegistryClientTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
+    [Test]
+    public async Task Requests_to_the_registry_and_for_tokens_have_a_User_Agent()
+    {
+        await using var server = await RegistryServer.StartAsync();
+        var agents = new List<string>();
+        server.Instead = http =>
+        {
+            agents.Add(http.Request.Headers.UserAgent.ToString());
+            http.Response.StatusCode = agents.Count == 1 ? 401 : 200;
+            http.Response.Headers.WWWAuthenticate = $"Bearer realm=\"http://{server.Host}/token\"";
+            return http.Response.WriteAsync("""{"token":"t"}""");
+        };
+        using var client = RegistryServer.Client();
+        await client.LoginAsync(server.Host, server.Credentials, default);
+        Assert.That(agents, Has.Count.EqualTo(3).And.All.Match(@"^swarmnet/\d+\.\d+\.\d+$"));
+    }
+
     [TestCase(RegistryDoor.Open)]
     [TestCase(RegistryDoor.Basic)]
     [TestCase(RegistryDoor.Token)]

@@ -22,6 +22,10 @@ internal sealed class RegistryTalk(
 
     private const int LongestReason = 300;
 
+    /// <summary>Some registries refuse clients that do not identify themselves.</summary>
+    private static readonly ProductInfoHeaderValue UserAgent =
+        new("swarmnet", typeof(RegistryTalk).Assembly.GetName().Version?.ToString(3));
+
     private Uri? _base;
     private AuthenticationHeaderValue? _shown = credentials?.RegistryToken is { Length: > 0 } token
         ? new AuthenticationHeaderValue("Bearer", token)
@@ -72,6 +76,7 @@ internal sealed class RegistryTalk(
         foreach (var type in types)
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue(type));
         request.Headers.Authorization = _shown;
+        request.Headers.UserAgent.Add(UserAgent);
         return request;
     }
 
@@ -81,6 +86,7 @@ internal sealed class RegistryTalk(
             throw new RegistryException(0, $"the registry {registry} sends to {realm.GetLeftPart(UriPartial.Path)} for "
                 + "a token: credentials are not sent without TLS");
         using var request = TokenRequest(challenge, realm);
+        request.Headers.UserAgent.Add(UserAgent);
         using var response = await http.SendAsync(request, ct);
         if (!response.IsSuccessStatusCode)
             throw await RefusalAsync(response, ct);

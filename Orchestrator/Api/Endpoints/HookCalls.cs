@@ -7,6 +7,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Writes;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Registries;
 using Orchestrator.Security;
 
 namespace Orchestrator.Api.Endpoints;
@@ -17,7 +18,7 @@ namespace Orchestrator.Api.Endpoints;
 /// </summary>
 internal sealed partial class HookCalls(ApiContext context, ILogger logger)
 {
-    /// <summary>Bytes. What registries and forges send is not read; all that is needed is in the address.</summary>
+    /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>
     public const int MostOfBody = 256 * 1024;
 
     private const string Folder = "/hooks/";
@@ -64,9 +65,17 @@ internal sealed partial class HookCalls(ApiContext context, ILogger logger)
         if (!await manager.Proposer.TryReadBarrierAsync(Patience, manager.Time, http.RequestAborted))
             throw ApiException.Unavailable("the managers have no leader just now: try again");
         var hook = ServiceHookWrites.Find(manager.Store.Current, secret) ?? throw NothingHere();
-        if (http.Request.ContentLength > MostOfBody)
-            throw new ApiException(
-                StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MostOfBody} bytes");
+        // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
+        if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
+        {
+            var spec = (manager.Store.Current.Service(hook.ServiceId) ?? throw NothingHere()).Spec;
+            await Respond.JsonAsync(http, new ServiceHookAnswerDto
+            {
+                Service = spec.Name, Image = spec.Template.Container.Image,
+                Warning = "ignored: the notification reports no push of an image",
+            }, WireJson.Default.ServiceHookAnswerDto);
+            return;
+        }
         if (!_rates.GetOrAdd(hook.Id, _ => new TokenBucket(Burst, 1.0 / SecondsForOne, manager.Time)).TryTake())
         {
             http.Response.Headers.RetryAfter = SecondsForOne.ToString(CultureInfo.InvariantCulture);
@@ -78,6 +87,19 @@ internal sealed partial class HookCalls(ApiContext context, ILogger logger)
         LogUpdated(hook.Id, answer.Service, answer.Image, answer.Changed);
         await Respond.JsonAsync(http, answer, WireJson.Default.ServiceHookAnswerDto);
     }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)
+    {
+        if (http.Request.ContentLength > MostOfBody)
+            throw TooLarge();
+        var body = new byte[(http.Request.ContentLength ?? MostOfBody) + 1];
+        var length = await http.Request.Body.ReadAtLeastAsync(
+            body, body.Length, throwOnEndOfStream: false, http.RequestAborted);
+        return length > MostOfBody ? throw TooLarge() : body.AsMemory(0, length);
+    }
+
+    private static ApiException TooLarge() =>
+        new(StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MostOfBody} bytes");
 
     /// <summary>An empty one is a variable that was not set, and must not be taken for a call without it.</summary>
     private static string Argument(HttpContext http, string name) =>
