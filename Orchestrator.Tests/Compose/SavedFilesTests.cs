@@ -59,9 +59,9 @@ public sealed class SavedFilesTests
 
     [Test]
     public void A_password_with_a_dollar_is_not_repeated() => Assert.That(
-        () => Plan(Utf8("services:\n  web:\n    image: nginx\n    environment:\n      PASSWORD: hunter$\n"), []),
+        () => Plan(Utf8("services:\n  web:\n    image: nginx\n    environment:\n      PASSWORD: hunter${\n"), []),
         Throws.TypeOf<ComposeException>().With.Message.EqualTo(
-            "compose.yml:5: services.web.environment.PASSWORD: a $ that is no variable is written $$"));
+            "compose.yml:5: services.web.environment.PASSWORD: ${ needs the name of a variable; a $ that is no variable is written $$"));
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 

@@ -17,6 +17,9 @@ public sealed record StackPlan
 
     public required ImmutableArray<PlannedFile> Configs { get; init; }
 
+    /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
+    public ImmutableArray<string> LocalFolders { get; init; } = [];
+
     public required ImmutableArray<ComposeProblem> Warnings { get; init; }
 }
 

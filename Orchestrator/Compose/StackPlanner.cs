@@ -52,6 +52,7 @@ public static class StackPlanner
             Networks = stack.Networks.Used,
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,
+            LocalFolders = [.. stack.LocalFolders],
             Warnings = [],
         };
     }

@@ -47,9 +47,12 @@ internal sealed class ServiceConnections
         return new ServiceConnections();
     }
 
+    private static bool NamesNetworks(Section service) =>
+        service.Find(Networks) is not (null or YamlList { Items.IsEmpty: true } or YamlMap { Entries.IsEmpty: true });
+
     private static bool IsAvailable(string mode, Section service)
     {
-        var problem = service.Has(Networks) ? "there are networks too; leave out one of them"
+        var problem = NamesNetworks(service) ? "there are networks too; leave out one of them"
             : OfNodes.Contains(mode) || mode.StartsWith(OfService, StringComparison.Ordinal) ? null
             : "known are host, none, bridge and service:NAME";
         if (problem is not null)
@@ -73,7 +76,7 @@ internal sealed class ServiceConnections
             if (stack.Networks.Use(network, options.Place, service.At(Networks)) is { } name)
                 attachments.Add(Attach(name, key, aliases, driverOptions));
         }
-        if (attachments.Count == 0 && !service.Has(Networks)
+        if (!NamesNetworks(service)
             && stack.Networks.Use(StackNetworks.Default, service.Place, service.Path) is { } common)
             attachments.Add(Attach(common, key, null, null));
         foreach (var twice in attachments.GroupBy(one => one.Target).Where(group => group.Count() > 1))

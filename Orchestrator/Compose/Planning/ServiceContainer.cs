@@ -19,7 +19,8 @@ internal static class ServiceContainer
         {
             Image = Image(service),
             Labels = stack.Marks.Label(Labels(service, stack.Reading)),
-            Command = Words(service, "entrypoint"),
+            // The API cannot tell an empty list from none; a single empty word clears the image's entrypoint.
+            Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
             Args = Words(service, "command"),
             Hostname = service.Text("hostname"),
             Env = ServiceVariables.Of(service, stack.Reading),
@@ -32,7 +33,7 @@ internal static class ServiceContainer
             Tty = service.Flag("tty") ?? false,
             OpenStdin = service.Flag("stdin_open") ?? false,
             ReadOnly = service.Flag("read_only") ?? false,
-            Mounts = new ServiceMounts(service, stack.Volumes, stack.Reading.Sources).All(),
+            Mounts = new ServiceMounts(service, stack).All(),
             Healthcheck = service.Part("healthcheck") is { } health ? Health(health) : null,
             Hosts = Hosts(service),
             DnsConfig = Dns(service),
@@ -121,15 +122,13 @@ internal static class ServiceContainer
     {
         const string key = "extra_hosts";
         var lines = new List<string>();
-        var pairs = service.Find(key) is YamlMap
-            ? service.Pairs(key)
-            : service.Texts(key).Select(text => KeyValuePair.Create(text.Text.Split(':', '=')[0], text));
-        foreach (var (name, text) in pairs)
+        foreach (var item in service.Find(key) is { } hosts ? ShortForms.Hosts(hosts).Items : [])
         {
-            var isWhole = text.Text.StartsWith(name, StringComparison.Ordinal) && text.Text.Length > name.Length;
-            var address = (isWhole ? text.Text[(name.Length + 1)..] : text.Text).Trim('[', ']', ' ');
-            if (name.Length > 0 && (address == ContainerSpecDto.HostGateway || IPAddress.TryParse(address, out _)))
-                lines.Add($"{address} {name}");
+            if (item is not YamlText text)
+                service.Error(key, $"{Shown.Kind(item)} is no text", item.Place);
+            else if (ShortHost.Of(text.Text) is { Name.Length: > 0 } host && host.Addresses.All(address =>
+                address == ContainerSpecDto.HostGateway || IPAddress.TryParse(address, out _)))
+                lines.AddRange(host.Addresses.Select(address => $"{address} {host.Name}"));
             else
                 service.Error(
                     key, $"\"{Shown.Short(text.Text)}\" is no NAME:ADDRESS: write it like db:10.0.0.5", text.Place);

@@ -5,7 +5,7 @@ using Orchestrator.Primitives;
 namespace Orchestrator.Compose.Planning;
 
 /// <summary>Volumes, folders of the nodes and memory that containers see as folders.</summary>
-internal sealed class ServiceMounts(Section service, StackVolumes volumes, SourceFiles sources)
+internal sealed class ServiceMounts(Section service, Stack stack)
 {
     private const string Volumes = "volumes";
     private const string Tmpfs = "tmpfs";
@@ -42,6 +42,10 @@ internal sealed class ServiceMounts(Section service, StackVolumes volumes, Sourc
         foreach (var option in written.Options.Split(',', StringSplitOptions.RemoveEmptyEntries))
             if (mount is not null)
                 Apply(option, mount, text.Place);
+        if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal)
+            && (written.Source[0] != '/'
+                || source.StartsWith(text.Place.Source.Folder + "/", StringComparison.Ordinal)))
+            stack.LocalFolders.Add(source);
         return mount;
     }
 
@@ -115,10 +119,10 @@ internal sealed class ServiceMounts(Section service, StackVolumes volumes, Sourc
             return new MountDto
             {
                 Type = type,
-                Source = source[0] == '/' ? source : sources.FullPath(source, place.Source.Folder),
+                Source = source[0] == '/' ? source : stack.Reading.Sources.FullPath(source, place.Source.Folder),
                 Target = target,
             };
-        return volumes.Find(source, place, service.At(Volumes)) is { } volume
+        return stack.Volumes.Find(source, place, service.At(Volumes)) is { } volume
             ? new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options }
             : null;
     }

@@ -5,10 +5,12 @@ namespace Orchestrator.Compose.Planning;
 /// <summary>What containers find in their environment: from files first, then what the service says itself.</summary>
 internal static class ServiceVariables
 {
+    private const string EnvFile = "env_file";
+
     public static IReadOnlyList<string>? Of(Section service, StackReading reading)
     {
         var values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var (name, value) in FromFiles(service, "env_file", reading))
+        foreach (var (name, value) in FromFiles(service, EnvFile, reading))
             if ((value ?? reading.Variables.Find(name)) is { } known)
                 values[name] = known;
         foreach (var (name, text) in service.Pairs("environment"))
@@ -25,8 +27,9 @@ internal static class ServiceVariables
     {
         if (service.Find(key) is not { } files)
             return [];
+        // Only the short form of env_file is also read by docker stack deploy.
         return ShortForms.List(files).Items.SelectMany(item => item is YamlText text
-            ? Read(text.Text, text.Place, isNeeded: true, isRaw: false, reading, service.Problems)
+            ? Read(new Source(text.Text, text.Place) { IsReadByDocker = key == EnvFile }, reading, service.Problems)
             : service.Of(item, service.At(key)) is { } part ? Read(part, reading) : []);
     }
 
@@ -36,17 +39,31 @@ internal static class ServiceVariables
         var (isNeeded, isRaw) = (file.Flag("required") ?? true, file.Word("format", "raw") is not null);
         file.Close();
         if (path is not null)
-            return Read(path, file.PlaceOf("path"), isNeeded, isRaw, reading, file.Problems);
+            return Read(new Source(path, file.PlaceOf("path"), isNeeded, isRaw), reading, file.Problems);
         file.Error("path is missing");
         return [];
     }
 
     private static IEnumerable<KeyValuePair<string, string?>> Read(
-        string path, ComposePlace place, bool isNeeded, bool isRaw, StackReading reading, ProblemList problems)
+        Source source, StackReading reading, ProblemList problems)
     {
-        var full = reading.Sources.FullPath(path, place.Source.Folder);
-        return reading.Sources.ReadText(full, place, isNeeded) is { } text
-            ? EnvironmentFile.Read(text, reading.Sources.Describe(full), reading.Variables.Find, problems, isRaw)
-            : [];
+        var full = reading.Sources.FullPath(source.Path, source.Place.Source.Folder);
+        if (reading.Sources.ReadText(full, source.Place, source.IsNeeded) is not { } text)
+            return [];
+        var rewritten = new List<(string Name, ComposePlace Place)>();
+        var values = EnvironmentFile.Read(text, reading.Sources.Describe(full), reading.Variables.Find, problems,
+            source.IsRaw, (name, place) => rewritten.Add((name, place)));
+        // Names only: the values are often passwords.
+        if (source.IsReadByDocker && rewritten.Count > 0)
+            problems.Warning(rewritten[0].Place, $"{string.Join(", ", rewritten.Select(one => one.Name))}: quotes, $, "
+                + "comments and spaces are interpreted as in Compose, but docker stack deploy keeps them. Write "
+                + $"env_file: [{{path: {source.Path}, format: raw}}] to keep them, or the same without format to "
+                + "silence this warning");
+        return values;
+    }
+
+    private sealed record Source(string Path, ComposePlace Place, bool IsNeeded = true, bool IsRaw = false)
+    {
+        public bool IsReadByDocker { get; init; }
     }
 }

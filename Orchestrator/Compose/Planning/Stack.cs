@@ -29,6 +29,9 @@ internal sealed class Stack
     public StackContents Secrets { get; }
 
     public StackContents Configs { get; }
+
+    /// <inheritdoc cref="StackPlan.LocalFolders"/>
+    public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
 }
 
 /// <summary>Where values come from that are not in the Compose files themselves.</summary>

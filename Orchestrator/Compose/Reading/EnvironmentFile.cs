@@ -4,7 +4,7 @@ namespace Orchestrator.Compose.Reading;
 
 /// <summary>
 /// <c>NAME=value</c>, a line each: <c>.env</c> and what <c>env_file</c> names. Quotes hold spaces, <c>#</c> and line
-/// ends; within single ones nothing has a meaning.
+/// ends; within single ones only <c>\'</c> has a meaning.
 /// </summary>
 internal sealed class EnvironmentFile
 {
@@ -16,6 +16,7 @@ internal sealed class EnvironmentFile
     private readonly ProblemList _problems;
     private readonly bool _isRaw;
     private readonly SortedDictionary<string, string?> _values = new(StringComparer.Ordinal);
+    private Action<string, ComposePlace>? _onRewritten;
     private int _at;
     private int _line = 1;
 
@@ -25,11 +26,13 @@ internal sealed class EnvironmentFile
 
     /// <param name="outside">variables that win over those of the file within its values</param>
     /// <param name="isRaw">all behind the sign is the value, quotes too</param>
+    /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
     /// <returns>null for a name without a value</returns>
     public static IReadOnlyDictionary<string, string?> Read(
-        string text, ComposeFile file, Func<string, string?> outside, ProblemList problems, bool isRaw = false)
+        string text, ComposeFile file, Func<string, string?> outside, ProblemList problems, bool isRaw = false,
+        Action<string, ComposePlace>? onRewritten = null)
     {
-        var reader = new EnvironmentFile(text, file, outside, problems, isRaw);
+        var reader = new EnvironmentFile(text, file, outside, problems, isRaw) { _onRewritten = onRewritten };
         while (reader._at < reader._text.Length)
             reader.ReadEntry();
         return reader._values;
@@ -61,6 +64,8 @@ internal sealed class EnvironmentFile
         try
         {
             _values[name] = end < 0 ? null : ReadValue(place);
+            if (end >= 0 && line[end] == '=' && _values[name] != line[(end + 1)..])
+                _onRewritten?.Invoke(name, place);
         }
         catch (FormatException e)
         {
@@ -84,7 +89,8 @@ internal sealed class EnvironmentFile
         if (line is ['"' or '\'', ..] && ReadQuoted(line[0], out var length) is { } quoted)
         {
             Skip(length);
-            return line[0] == '\'' ? quoted : Expand(Unescape(quoted), place);
+            return line[0] == '\'' ? quoted.Replace("\\'", "'", StringComparison.Ordinal)
+                : Expand(Unescape(quoted), place);
         }
         return Expand(plain.Trim(), place);
     }
@@ -94,14 +100,20 @@ internal sealed class EnvironmentFile
     {
         var end = _at + 1;
         while (end < _text.Length && _text[end] != quote)
-            end += quote == '"' && _text[end] == '\\' ? 2 : 1;
+            end += _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1)) ? 2 : 1;
         length = end + 1 - _at;
         if (end >= _text.Length)
             throw new FormatException($"the quote {quote} is never closed");
-        var after = _text.AsSpan(end + 1);
+        return EndsValue(end) ? _text[(_at + 1)..end] : null;
+    }
+
+    /// <summary>At most a comment follows this position, so <c>'C:\'</c> ends with a backslash.</summary>
+    private bool EndsValue(int position)
+    {
+        var after = _text.AsSpan(Math.Min(position + 1, _text.Length));
         var lineEnd = after.IndexOf('\n');
         var rest = (lineEnd < 0 ? after : after[..lineEnd]).Trim();
-        return rest.IsEmpty || rest[0] == '#' ? _text[(_at + 1)..end] : null;
+        return rest.IsEmpty || rest[0] == '#';
     }
 
     private static string Unescape(string text)

@@ -32,8 +32,9 @@ internal static class FileMerge
             ["services.*.depends_on"] = Names,
             ["services.*.ports"] = Keyed(PortKey),
             ["services.*.volumes"] = Keyed(MountKey),
-            ["services.*.secrets"] = Keyed(SourceKey),
-            ["services.*.configs"] = Keyed(SourceKey),
+            ["services.*.secrets"] = Files("/run/secrets"),
+            ["services.*.configs"] = Files("/"),
+            ["services.*.extra_hosts"] = Hosts,
             ["services.*.dns"] = Lists,
             ["services.*.dns_opt"] = Lists,
             ["services.*.dns_search"] = Lists,
@@ -104,6 +105,23 @@ internal static class FileMerge
 
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
         (below, above, _) => Joined(below, above, keyOf);
+
+    /// <summary>
+    /// A later secret or config replaces one with the same source, as in <c>docker stack</c>, or with the same target,
+    /// as in Compose.
+    /// </summary>
+    /// <param name="folder">of relative targets</param>
+    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (below, above, _) =>
+        Joined(Joined(below, above, SourceKey), above, item =>
+            (item is YamlMap map && Word(map, "target") is { Length: > 0 } own ? own : SourceKey(item)) is { } name
+                ? Path.Combine(folder, name)
+                : null);
+
+    private static YamlValue Hosts(YamlValue below, YamlValue above, string path) =>
+        below is YamlMap first && above is YamlMap second
+            ? Merge(first, second, path)
+            : Joined(ShortForms.Hosts(below), ShortForms.Hosts(above), item =>
+                (item as YamlText)?.Text.Replace('=', ':'));
 
     /// <param name="keyOf">two items of one key mean the same thing; null: it is like no other</param>
     private static YamlList Joined(YamlValue below, YamlValue above, Func<YamlValue, string?> keyOf)

@@ -24,6 +24,16 @@ internal static class ShortForms
         _ => new YamlList([value with { Mark = YamlMark.None }], value.Place) { Mark = value.Mark },
     };
 
+    /// <summary><c>extra_hosts</c> as a list: <c>{db: [a, b]}</c> becomes <c>[db:a, db:b]</c>.</summary>
+    public static YamlList Hosts(YamlValue value) => value is not YamlMap map ? List(value) : new YamlList(
+        [
+            .. from entry in map.Entries
+               where entry.Value.Mark != YamlMark.Reset
+               from item in entry.Value is YamlList list ? list.Items : ImmutableArray.Create(entry.Value)
+               select item is YamlText text ? new YamlText($"{entry.Key}:{text.Text}", true, text.Place) : item,
+        ],
+        map.Place);
+
     private static YamlMap? ToMap(YamlValue value, Func<YamlText, YamlEntry> toEntry)
     {
         if (value is not YamlList list)
@@ -73,4 +83,12 @@ internal readonly record struct ShortMount(string Source, string Target, string 
             _ => new ShortMount(parts[0], parts[1], parts[2]),
         };
     }
+}
+
+/// <summary><c>NAME:ADDRESS[,ADDRESS…]</c>, also with <c>=</c>; split but not validated.</summary>
+internal readonly record struct ShortHost(string Name, ImmutableArray<string> Addresses)
+{
+    public static ShortHost Of(string text) => text.Split([':', '='], 2) is [var name, var addresses]
+        ? new ShortHost(name, [.. addresses.Split(',').Select(address => address.Trim('[', ']', ' '))])
+        : new ShortHost(text, [""]);
 }

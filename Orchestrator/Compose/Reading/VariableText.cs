@@ -4,7 +4,8 @@ namespace Orchestrator.Compose.Reading;
 
 /// <summary>
 /// Puts variables into a text: <c>$NAME</c>, <c>${NAME}</c>, with <c>-</c>, <c>?</c> or <c>+</c> and a text behind the
-/// name for when it is not set (with <c>:</c> also when it is empty) or is; <c>$$</c> is a dollar.
+/// name for when it is not set (with <c>:</c> also when it is empty) or is; <c>$$</c> is a dollar, and so is
+/// a <c>$</c> that no name follows.
 /// </summary>
 internal sealed class VariableText
 {
@@ -58,7 +59,7 @@ internal sealed class VariableText
             return ReadBraced(isUsed, depth);
         var name = TakeName();
         if (name.Length == 0)
-            return _isLenient ? "$" : throw new FormatException("a $ that is no variable is written $$");
+            return "$";
         return _valueOf(name) ?? (_isLenient ? "$" + name : Unset(name, isUsed));
     }
 

@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Stacks;
 
@@ -24,6 +25,7 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
         }
         _secrets = await SendFilesAsync("secret", steps.Secrets, ct);
         _configs = await SendFilesAsync("config", steps.Configs, ct);
+        await BindFolders.CreateAsync(run, steps.NewFolders, ct);
         await SendServicesAsync(ct);
     }
 
@@ -101,7 +103,10 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
             foreach (var step in waiting)
                 try
                 {
-                    await GuardAsync(step.Name, () => SendServiceAsync(step, ct));
+                    if (refused.Exists(job => AwaitsCompletion(step, job)))
+                        refused.Add(step); // sent now, it would take the job's previous run for the new one
+                    else
+                        await GuardAsync(step.Name, () => SendServiceAsync(step, ct));
                 }
                 catch (CliException e) when (e.ExitCode == ExitCode.Conflict)
                 {
@@ -113,6 +118,10 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
             waiting = [.. refused];
         }
     }
+
+    private static bool AwaitsCompletion(ServiceStep step, ServiceStep job) =>
+        (step.Wanted.Labels?.GetValueOrDefault(LabelNames.DependsOn) ?? "")
+            .Split(',', StringSplitOptions.TrimEntries).Contains($"{job.Name}:completed");
 
     private async Task SendServiceAsync(ServiceStep step, CancellationToken ct)
     {

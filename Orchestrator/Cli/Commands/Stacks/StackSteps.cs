@@ -21,6 +21,9 @@ internal sealed record StackSteps
     /// <summary>Services that the files have no more.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
 
+    /// <summary>Those of <see cref="StackPlan.LocalFolders"/> that no service mounts yet.</summary>
+    public ImmutableArray<string> NewFolders { get; init; } = [];
+
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
         && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None);
 
@@ -46,6 +49,8 @@ internal sealed record StackSteps
                 .. plan.Services.Select(service =>
                     Step(service.Spec, there.GetValueOrDefault(service.Spec.Name ?? ""))),
             ],
+            NewFolders = plan.LocalFolders.RemoveAll(folder => state.Services.Any(service =>
+                (service.Spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).Any(mount => mount.Source == folder))),
             Removed = prunes ? [.. there.Values.Where(service => !wanted.Contains(service.Spec.Name))] : [],
         };
     }

@@ -1,0 +1,29 @@
+namespace Orchestrator.Tests.Integration;
+
+internal sealed class BindFolderTests
+{
+    [Test]
+    public async Task A_deployment_creates_a_missing_project_folder_only_when_it_is_first_mounted()
+    {
+        await using var daemon = await DaemonProcess.StartAsync();
+        await daemon.InitAsync();
+        var project = Directory.CreateDirectory(Path.Combine(daemon.Scratch, "project")).FullName;
+        await File.WriteAllTextAsync($"{project}/compose.yaml", $$"""
+            services:
+              db:
+                image: db
+                network_mode: host
+                deploy: {replicas: 0}
+                volumes: ["./new:/a", "{{daemon.Scratch}}/outside:/b", {type: bind, source: ./long, target: /c}]
+            """);
+        string[] deploy = ["stack", "deploy", "-d", "--resolve-image", "never", "-c", $"{project}/compose.yaml", "shop"];
+
+        (await daemon.SwarmnetAsync(deploy)).Succeeded();
+        Assert.That(Directory.GetDirectories(project), Is.EqualTo(new[] { $"{project}/new" }));
+        Assert.That($"{daemon.Scratch}/outside", Does.Not.Exist);
+
+        Directory.Delete($"{project}/new");
+        (await daemon.SwarmnetAsync(deploy)).Succeeded();
+        Assert.That(Directory.GetDirectories(project), Is.Empty, "the data may be on another node");
+    }
+}
