@@ -168,7 +168,7 @@ public sealed class BadInputTests
     [TestCase(""" "CapabilityAdd":[""] """, 400, "is no name")]
     [TestCase(""" "Secrets":[{}] """, 400, "malformed secret reference: need its id and its name")]
     [TestCase(""" "Configs":[{}] """, 400, "malformed config reference: need its id and its name")]
-    [TestCase(""" "Privileges":{"NoNewPrivileges":true} """, 501, "ContainerSpec.Privileges")]
+    [TestCase(""" "Privileges":{"Seccomp":{"Mode":"unconfined"} } """, 501, "ContainerSpec.Privileges")]
     [TestCase(""" "Isolation":"hyperv" """, 400, "ContainerSpec.Isolation")]
     [TestCase(""" "Mounts":[{"Type":"bind","Source":"/a"}] """, 400, "a mount has no Target")]
     [TestCase(""" "Mounts":[{"Target":"/a"}] """, 400, "ContainerSpec.Mounts.Type: unknown value ''")]

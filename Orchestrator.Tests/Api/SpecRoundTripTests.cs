@@ -92,6 +92,7 @@ public sealed class SpecRoundTripTests
         return spec with
         {
             Mode = new ServiceMode { Replicas = (ulong)seed },
+            MatchesEitherDay = false, // set by the managers, not by clients
             Template = spec.Template with
             {
                 Resources = resources,

@@ -16,6 +16,14 @@ public sealed class SystemEndpointTests
     [TearDown]
     public async Task StopAsync() => await host.DisposeAsync();
 
+    [Test]
+    public async Task Every_component_has_a_name_before_the_runtime_is_known()
+    {
+        host.Node.Engine = host.Node.Engine with { Runtime = "" };
+        var components = (await host.GetAsync("/version")).Json["Components"]!.AsArray();
+        Assert.That(components.Select(component => (string?)component!["Name"]), Is.EqualTo(new[] { "Engine" }));
+    }
+
     [TestCase("HEAD", "/_ping", "")]
     [TestCase("HEAD", "/v1.41/_ping", "")]
     [TestCase("GET", "/_ping", "OK")]

@@ -66,7 +66,7 @@ public sealed class ImageLabTests
         Push("second");
         (await ServiceAsync("update", "--force", "web")).Succeeded();
         await WaitVersionsAsync("second");
-        Assert.That((await ServiceAsync("ps", "--no-trunc", "web")).Succeeded(), Does.Not.Contain(Old));
+        Assert.That((await ServiceAsync("ps", "--format", "{{.Notice}}", "web")).Succeeded(), Does.Not.Contain(Old));
 
         Push("third");
         _registry.Instead = http =>
@@ -76,7 +76,7 @@ public sealed class ImageLabTests
         };
         (await ServiceAsync("update", "--force", "web")).Succeeded();
         await WaitVersionsAsync("second");
-        Assert.That((await ServiceAsync("ps", "--no-trunc", "web")).Succeeded(), Does.Contain(Old));
+        Assert.That((await ServiceAsync("ps", "--format", "{{.Notice}}", "web")).Succeeded(), Does.Contain(Old));
     }
 
     [Test]

@@ -12,6 +12,21 @@ public sealed class ContainerMapperTests
     private static readonly Version Api = new(1, 41);
 
     [Test]
+    public void An_executable_config_on_a_noexec_file_system_gets_a_non_recursive_mount([Values] bool isNoExec)
+    {
+        var folder = new TaskFolder("/run/x/t1", [],
+            [new FileReference { Id = new FileId("1"), Name = "start", Target = "/start", Mode = 0b111_101_101 }]) { IsNoExec = isNoExec };
+        var host = ContainerMapper.Map(RuntimeTasks.Task("t1") with { Files = folder }, Api).HostConfig!;
+        Assert.That(host.Mounts!.Any(mount => mount is { ReadOnly: true, BindOptions.ReadOnlyNonRecursive: true }), Is.EqualTo(isNoExec));
+        Assert.That(host.Binds is null, Is.EqualTo(isNoExec));
+    }
+
+    [Test]
+    public void NoNewPrivileges_is_a_security_option() => Assert.That(
+        ContainerMapper.Map(RuntimeTasks.Task("t1", new ContainerSpec { Image = "x", NoNewPrivileges = true }), Api).HostConfig!.SecurityOpt,
+        Is.EqualTo(new[] { "no-new-privileges" }));
+
+    [Test]
     public async Task What_is_not_set_is_sent_as_nothing()
     {
         var body = "";

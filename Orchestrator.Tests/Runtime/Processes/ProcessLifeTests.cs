@@ -4,6 +4,7 @@ using Orchestrator.Agents;
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Tests.Runtime.Processes;
 
@@ -17,6 +18,48 @@ public sealed class ProcessLifeTests
 
     [TearDown]
     public async Task TearDown() => await _host.DisposeAsync();
+
+    [Test]
+    public async Task NoNewPrivileges_is_set_on_the_process()
+    {
+        var seen = await _host.RunAsync(ProcessHost.Container(
+            new ContainerSpec { Image = "grep", Args = ["NoNewPrivs", "/proc/self/status"], NoNewPrivileges = true }));
+        Assert.That(await _host.LogAsync(seen.ContainerId), Is.EqualTo("NoNewPrivs:\t1\n"));
+    }
+
+    [Test]
+    public async Task With_a_cleared_entrypoint_the_first_argument_is_the_program()
+    {
+        var seen = await _host.RunAsync(ProcessHost.Container(new ContainerSpec { Image = "false", Command = [""], Args = ["echo", "hi"] }));
+        Assert.That(await _host.LogAsync(seen.ContainerId), Is.EqualTo("hi\n"));
+    }
+
+    [Test]
+    public async Task A_config_is_executed_from_a_noexec_file_system_and_leaves_no_mount()
+    {
+        using var memory = new Tests.Consensus.TemporaryDirectory();
+        if (Native.Mount("none", memory.Path, "tmpfs", Native.NoPrograms, null) != 0)
+            Assert.Ignore("needs the permission to mount");
+        try
+        {
+            var store = new TaskFileStore(memory.Child("files"));
+            store.Take(new TaskFileSet { Put = [new TaskFileContent { Id = new FileId("1"), Data = "#!/bin/sh\nexit 7\n"u8.ToArray() }] });
+            var task = ProcessHost.Container(new ContainerSpec
+            {
+                Image = "sh",
+                Args = ["-c", "$SWARMNET_CONFIGS/start"],
+                Configs = [new FileReference { Id = new FileId("1"), Name = "start", Target = "start", Mode = 0b111_101_101 }],
+            });
+            var seen = await _host.RunAsync(task with { Files = store.Prepare(task.Container, new TemplateContext { TaskId = task.TaskId }) });
+            Assert.That(seen.ExitCode, Is.EqualTo(7));
+            store.Remove(task.TaskId);
+            Assert.That(Directory.GetFileSystemEntries(memory.Path), Is.Empty);
+        }
+        finally
+        {
+            _ = Native.Unmount(memory.Path, Native.LazyUnmount);
+        }
+    }
 
     [TestCase("exit 0", 0)]
     [TestCase("exit 3", 3)]

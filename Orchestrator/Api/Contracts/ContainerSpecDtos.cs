@@ -78,7 +78,7 @@ public sealed record ContainerSpecDto
     public long OomScoreAdj { get; set; }
 }
 
-/// <summary>Known only to be refused when something is set in it.</summary>
+/// <summary>Every setting except <see cref="NoNewPrivileges"/> is refused.</summary>
 public sealed record PrivilegesDto
 {
     public JsonElement? CredentialSpec { get; set; }

@@ -38,6 +38,7 @@ internal static class ContainerSpecMapper
             Ulimits = Wire.List(dto.Ulimits, ulimit =>
                 new Ulimit { Name = ulimit.Name ?? "", Soft = ulimit.Soft, Hard = ulimit.Hard }),
             OomScoreAdj = dto.OomScoreAdj,
+            NoNewPrivileges = dto.Privileges?.NoNewPrivileges ?? false,
             Secrets = Wire.List(dto.Secrets, TaskFileMapper.Read),
             Configs = Wire.List(dto.Configs, TaskFileMapper.Read),
         };
@@ -71,6 +72,7 @@ internal static class ContainerSpecMapper
         Ulimits = Wire.ListOrNull(spec.Ulimits, ulimit =>
             new UlimitDto { Name = ulimit.Name, Soft = ulimit.Soft, Hard = ulimit.Hard }),
         OomScoreAdj = spec.OomScoreAdj,
+        Privileges = spec.NoNewPrivileges ? new PrivilegesDto { NoNewPrivileges = true } : null,
         Secrets = Wire.ListOrNull(spec.Secrets, TaskFileMapper.Reference<SecretReferenceDto>),
         Configs = Wire.ListOrNull(spec.Configs, TaskFileMapper.Reference<ConfigReferenceDto>),
     };
@@ -81,11 +83,11 @@ internal static class ContainerSpecMapper
             throw ApiException.Bad($"ContainerSpec.Isolation: only '{DefaultIsolation}' exists on Linux");
         if (dto.Privileges is { } privileges && IsSet(privileges))
             throw ApiException.NotImplemented("ContainerSpec.Privileges: credential specs, SELinux, seccomp and "
-                + "AppArmor settings and NoNewPrivileges are not available yet");
+                + "AppArmor settings are not available yet");
     }
 
     private static bool IsSet(PrivilegesDto privileges) =>
-        privileges.NoNewPrivileges || IsSet(privileges.CredentialSpec) || IsSet(privileges.SeLinuxContext)
+        IsSet(privileges.CredentialSpec) || IsSet(privileges.SeLinuxContext)
         || IsSet(privileges.Seccomp) || IsSet(privileges.AppArmor);
 
     private static bool IsSet(JsonElement? value) =>

@@ -63,9 +63,13 @@ internal static class InfoMapper
                     .Add("KernelVersion", engine.KernelVersion)
                     .Add("Experimental", "false"),
             },
-            new() { Name = engine.Runtime, Version = engine.RuntimeVersion },
+            .. RuntimeComponent(engine),
         ],
     };
+
+    /// <summary>A daemon knows its runtime only while it is in a cluster.</summary>
+    private static EngineComponentDto[] RuntimeComponent(LocalEngine engine) =>
+        engine.Runtime.Length == 0 ? [] : [new() { Name = engine.Runtime, Version = engine.RuntimeVersion }];
 
     /// <summary>The ping header's word for this node's part.</summary>
     public static string PingState(LocalNodeStatus status) => status switch

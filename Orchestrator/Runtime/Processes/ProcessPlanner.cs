@@ -49,8 +49,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
     private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory)
     {
-        ImmutableArray<string> words = [.. spec.Command, .. spec.Args];
-        if (spec.Command.IsEmpty)
+        ImmutableArray<string> words = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
+        if (spec.Command.IsEmpty || words.IsEmpty)
         {
             var name = ProgramPath.FromImage(spec.Image);
             words = [name == SelfImage ? options.SelfPath : name, .. spec.Args];
@@ -144,6 +144,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             prefix.Add("--");
         }
 
+        if (spec.NoNewPrivileges)
+            prefix.AddRange(Tool("setpriv", "NoNewPrivileges"), "--no-new-privs", "--");
         if (account is null)
             return prefix.ToImmutable();
         prefix.AddRange(
