@@ -73,7 +73,10 @@ internal sealed class AgentSessionTests
 
         await session.SendAsync(Assignments.Complete(1, tasks));
         var first = await session.HearAsync<AgentStatusReport>();
-        await Eventually.TrueAsync(() => _rig.Runtime.CountOf("inspect") == tasks.Length, "all tasks have started");
+        // Counts containers, not calls: a container's start event can cause a second inspection 100 ms later.
+        await Eventually.TrueAsync(
+            () => _rig.Runtime.Calls.Where(call => call.StartsWith("inspect ", StringComparison.Ordinal)).Distinct().Count() == tasks.Length,
+            "all tasks have started");
         await session.SendAsync(new StatusReceipt { Number = first.Number });
 
         var newest = first.Updates.ToDictionary(update => update.TaskId, update => update.Status.State);
