@@ -1,21 +1,43 @@
+using System.Text;
 using System.Text.Json.Nodes;
+using Orchestrator.Security;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Integration.Chaos;
 
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>What a released version has stored opens, whole, and then has what this version has.</summary>
-[TestFixture("34b414c")]
+[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second)]
 internal sealed class ReleasedDataTests(string release)
 {
     private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release);
     private DaemonProcess _daemon = null!;
+    private Lab? _lab;
 
+    private bool IsFirst => release == ReleasedVersion.First;
+
+    /// <summary>Services with networks change their host, so they get a lab host.</summary>
     [SetUp]
-    public void Begin() => _daemon = DaemonProcess.Prepare(new DaemonSetup { Hostname = "old1" });
+    public async Task BeginAsync()
+    {
+        _lab = IsFirst ? null : await Lab.HostsAsync(1);
+        _daemon = DaemonProcess.Prepare(new DaemonSetup { Hostname = "old1", Prefix = _lab?.RunIn(1) ?? [] });
+    }
 
     [TearDown]
-    public async Task EndAsync() => await _daemon.DisposeAsync();
+    public async Task EndAsync()
+    {
+        try
+        {
+            if (_daemon is not null)
+                await _daemon.DisposeAsync();
+        }
+        finally
+        {
+            if (_lab is not null)
+                await _lab.DisposeAsync();
+        }
+    }
 
     [Test]
     public async Task Its_data_directory_opens_and_its_services_run_again()
@@ -28,9 +50,12 @@ internal sealed class ReleasedDataTests(string release)
         var node = JsonNode.Parse(await ReadAsync("node.json"))![0]!;
         var shown = await _daemon.Api.ReadAsync($"/nodes/{(string)node["ID"]!}");
         Assert.That(Missing(node["Spec"]!, shown["Spec"], "Spec"), Is.Empty);
-        await _daemon.Api.WaitRunningAsync("web", 3);
+        await _daemon.Api.WaitRunningAsync("web", IsFirst ? 3 : 2);
+        if (!IsFirst)
+            await Eventually.True("a process for each of the 9 tasks", () => _daemon.TaskProcesses().Length == 9);
         (await _daemon.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = 4)).Succeeded();
         await _daemon.Api.WaitRunningAsync("web", 4);
+        await CheckSecretsAsync();
     }
 
     [Test]
@@ -42,6 +67,7 @@ internal sealed class ReleasedDataTests(string release)
         (await _daemon.SwarmnetAsync("restore", "--passphrase-file", passphrase, "--listen-addr", "127.0.0.1:0",
             Path.Combine(_data, "old.bak"))).Succeeded();
         await CheckAsync();
+        await CheckSecretsAsync();
     }
 
     /// <summary>Managers of both versions side by side hold the same, whoever applies an entry.</summary>
@@ -70,11 +96,45 @@ internal sealed class ReleasedDataTests(string release)
             var shown = await _daemon.Api.ReadAsync($"/services/{(string)service!["ID"]!}?insertDefaults=true");
             foreach (var part in (string[])["ID", "CreatedAt", "Spec", "PreviousSpec"])
                 Assert.That(Missing(service[part]!, shown[part], part), Is.Empty);
+            Assert.That(Addresses(shown), Is.SupersetOf(Addresses(service)));
         }
+        foreach (var kind in IsFirst ? [] : (string[])["networks", "secrets", "configs", "hooks"])
+            await CheckObjectsAsync(kind);
         var token = (string)(await _daemon.Api.ReadAsync("/swarm"))["JoinTokens"]!["Worker"]!;
         Assert.That(token, Is.EqualTo((await ReadAsync("worker-token")).Trim()));
         await Eventually.Get("the network that a new cluster has", () => _daemon.Api.ReadAsync("/networks"),
             networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
+    }
+
+    private static string[] Addresses(JsonNode service) =>
+        [.. (service["Endpoint"]?["VirtualIPs"]?.AsArray() ?? []).Select(entry => (string?)entry!["Addr"]).OfType<string>()];
+
+    private async Task CheckObjectsAsync(string kind)
+    {
+        foreach (var stored in JsonNode.Parse(await ReadAsync($"{kind}.json"))!.AsArray().Cast<JsonObject>())
+        {
+            // These follow the tasks and the events.
+            foreach (var changing in (string[])["Containers", "Peers", "Done", "Version"])
+                stored.Remove(changing);
+            var path = $"/{kind}/{stored["ID"] ?? stored["Id"]}";
+            Assert.That(Missing(stored, await _daemon.Api.ReadAsync(path), path), Is.Empty);
+        }
+    }
+
+    /// <summary>Reads the log that the daemon leaves: the API shows no secret, and rejects the token once it expires.</summary>
+    private async Task CheckSecretsAsync()
+    {
+        if (IsFirst)
+            return;
+        var node = (string)(await _daemon.Api.ReadAsync("/info"))["Swarm"]!["NodeID"]!;
+        await _daemon.Kill9Async();
+        var member = RecoveredMember.Open(Path.Combine(_daemon.DataDirectory, "raft"), node);
+        var state = member.StateAt(member.LastIndex).Store;
+        var versions = state.Secrets.Values.Where(secret => secret.Name == "password").OrderBy(secret => secret.Number);
+        Assert.That(versions.Select(secret => Encoding.UTF8.GetString(secret.Data.Span).Trim()), Is.EqualTo(new[] { "first", "second" }));
+        var token = AccessToken.TryParse((await ReadAsync("ui-token")).Trim())!;
+        var stored = state.PageTokens[token.Id];
+        Assert.That((token.Fits(stored.Digest), stored.LooksOnly, stored.ExpiresAt.Year), Is.EqualTo((true, true, 2027)));
     }
 
     /// <summary>What was shown and is not any more; more may be there.</summary>

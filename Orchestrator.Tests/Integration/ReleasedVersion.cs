@@ -6,6 +6,9 @@ internal static class ReleasedVersion
     /// <summary>The first release: it has no networks, and reads format 4 of the log.</summary>
     public const string First = "34b414c";
 
+    /// <summary>The second release: it has networks, secrets and jobs, and reads format 9.</summary>
+    public const string Second = "e38a8a5";
+
     /// <summary>Ignores the test where the binary cannot be had.</summary>
     public static string Require(string commit)
     {

@@ -8,7 +8,8 @@ namespace Orchestrator.Tests.Integration;
 /// <summary>
 /// A cluster of the released version becomes one of this version, host by host, while clients write. Real daemons of both.
 /// </summary>
-internal sealed class UpgradeTests
+[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second)]
+internal sealed class UpgradeTests(string release)
 {
     /// <summary>So that whoever was away gets a snapshot, also an older manager from a newer one.</summary>
     private const int SnapshotEntries = 100;
@@ -19,7 +20,7 @@ internal sealed class UpgradeTests
     private string _released = "";
 
     [SetUp]
-    public void Begin() => _released = ReleasedVersion.Require(ReleasedVersion.First);
+    public void Begin() => _released = ReleasedVersion.Require(release);
 
     [TearDown]
     public async Task EndAsync()
@@ -55,10 +56,10 @@ internal sealed class UpgradeTests
                 await RestartAsync(host, Programs.Swarmnet, chance);
                 if (Old().Length == 1)
                     await StepBackAsync(host, chance);
-                await RefuseNetworksAsync(host);
+                await RefuseNewFeatureAsync(host);
                 Assert.That(await RunningAsync(), Is.EquivalentTo(before.Select(task => task.Pid)), "tasks notice nothing");
             }
-            await HasNetworksAsync();
+            await HasNewFeatureAsync();
             await history.ProgressAsync(20, "all are upgraded");
             await load.StopAsync();
         }
@@ -167,31 +168,41 @@ internal sealed class UpgradeTests
     }
 
     /// <summary>Managers are older, and named as soon as the others have asked them.</summary>
-    private async Task RefuseNetworksAsync(DaemonProcess asked)
+    private async Task RefuseNewFeatureAsync(DaemonProcess asked)
     {
         if (Old() is not { Length: > 0 } old || !_managers.Contains(asked))
             return;
         var refused = await Eventually.Get(
-            $"a refusal that names {string.Join(" and ", old.Select(NameOf))}", () => CreateNetworkAsync(asked),
+            $"a refusal that names {string.Join(" and ", old.Select(NameOf))}", () => UseNewFeatureAsync(asked),
             answer => answer.Status == 503 && answer.Message.Contains("older version", StringComparison.Ordinal)
                 && old.All(manager => answer.Message.Contains($"{NameOf(manager)} (", StringComparison.Ordinal)));
-        Assert.That(refused.Message, Does.StartWith("networks are not available yet"));
+        Assert.That(refused.Message, Does.Match("^(networks|services with NoNewPrivileges) are not available yet"));
     }
 
-    private async Task HasNetworksAsync()
+    private async Task HasNewFeatureAsync()
     {
         var clock = System.Diagnostics.Stopwatch.StartNew();
-        await Eventually.Get("a network", () => CreateNetworkAsync(_managers[0]), answer => answer.Status == 201);
+        await Eventually.Get("the new feature", () => UseNewFeatureAsync(_managers[0]), answer => answer.Status == 201);
         await TestContext.Out.WriteLineAsync($"the level rose within {clock.Elapsed.TotalSeconds:0.0} s");
         foreach (var manager in _managers)
         {
             var names = (await manager.Api.ReadAsync("/networks")).AsArray().Select(network => (string)network!["Name"]!);
-            Assert.That(names, Is.SupersetOf((string[])["ingress", "my_net"]));
+            if (release == ReleasedVersion.First)
+                Assert.That(names, Is.SupersetOf((string[])["ingress", "my_net"]));
+            else
+                Assert.That((await manager.Api.GetAsync("/services/confined")).Body, Does.Contain("\"NoNewPrivileges\":true"));
         }
     }
 
-    private static Task<ApiAnswer> CreateNetworkAsync(DaemonProcess manager) => manager.Api.PostAsync(
-        "/networks/create", new JsonObject { ["Name"] = "my_net", ["Driver"] = "overlay" });
+    /// <summary>Creates an object that the released version cannot read.</summary>
+    private Task<ApiAnswer> UseNewFeatureAsync(DaemonProcess manager)
+    {
+        if (release == ReleasedVersion.First)
+            return manager.Api.PostAsync("/networks/create", new JsonObject { ["Name"] = "my_net", ["Driver"] = "overlay" });
+        var service = ServiceSpecs.Service("confined", 0, "sleep", "1");
+        service["TaskTemplate"]!["ContainerSpec"]!["Privileges"] = new JsonObject { ["NoNewPrivileges"] = true };
+        return manager.Api.PostAsync("/services/create", service);
+    }
 
     /// <summary>Nothing that was acknowledged is lost, and all managers hold the same.</summary>
     private async Task CheckAsync(History history)
