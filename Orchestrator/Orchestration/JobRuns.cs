@@ -9,6 +9,8 @@ internal static class JobRuns
     /// <summary>A run that is due for longer was missed: no manager led at its moment.</summary>
     private static readonly TimeSpan OnTime = TimeSpan.FromMinutes(1);
 
+    private static readonly TimeSpan ExpiryRetry = TimeSpan.FromMinutes(1);
+
     /// <summary>
     /// Ended runs that are kept where people want to keep every task; and runs that go on side by side.
     /// </summary>
@@ -37,7 +39,8 @@ internal static class JobRuns
             return null;
         var (job, policy, former) = (old.Job ?? new JobStatus(), JobPolicy.Of(spec), JobPolicy.Of(old.Spec));
         var isScheduled = policy.Schedule.Length > 0;
-        var startsAnew = policy.Schedule != former.Schedule || policy.TimeZone != former.TimeZone;
+        var startsAnew = policy.Schedule != former.Schedule || policy.TimeZone != former.TimeZone
+            || policy.MatchesEitherDay != former.MatchesEitherDay;
         job = job with
         {
             ScheduledUpTo = !isScheduled ? null : startsAnew ? now : job.ScheduledUpTo ?? now,
@@ -79,12 +82,22 @@ internal static class JobRuns
         if (JobSchedule.TryParse(policy, out var schedule, out _))
             next = Due(plan, service, policy, schedule, next);
         else if (policy is { Schedule.Length: 0, TimeToLive: { } time } && !next.Runs.Any(run => run.IsOpen)
-            && next.Newest is { EndedAt: { } end } && !IsAhead(plan, end + time))
+            && next.Newest is { EndedAt: { } end } && !IsAhead(plan, end + time) && !IsAwaited(plan, service))
             return [Change.Delete(service)];
         next = next with { Runs = Kept(plan, policy, next.Runs, history < 0 ? Most : Math.Max(1, history)) };
         return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
             ? []
             : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
+    }
+
+    /// <summary>Removing a failed job would release the updates that it holds back.</summary>
+    private static bool IsAwaited(TaskPlan plan, Service job)
+    {
+        if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !plan.State.Services.Values
+            .SelectMany(other => UpdateGate.Awaited(plan.State, other)).Any(awaited => awaited.Id == job.Id))
+            return false;
+        plan.WakeAt(plan.Now + ExpiryRetry);
+        return true;
     }
 
     private static JobStatus With(JobStatus job, ulong template, DateTimeOffset now, DateTimeOffset? dueAt)
@@ -112,10 +125,12 @@ internal static class JobRuns
         if (schedule.LastBetween(from, plan.Now) is not { } due)
             return job;
         job = job with { ScheduledUpTo = due };
-        if ((plan.Now - due > OnTime && !policy.MakesUpForMissed)
-            || job.Runs.Count(run => run.IsOpen) >= (policy.Overlap == JobOverlap.Forbid ? 1 : Most))
+        var isBlocked = policy.Overlap == JobOverlap.Forbid
+            ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
+            : job.Runs.Count(run => run.IsOpen) >= Most;
+        if (isBlocked || (plan.Now - due > OnTime && !policy.MakesUpForMissed))
             return job;
-        if (policy.Overlap == JobOverlap.Replace)
+        if (policy.Overlap != JobOverlap.Allow)
             job = Stopped(job, plan.Now);
         return With(job, service.TemplateRevision, plan.Now, due);
     }
@@ -134,7 +149,14 @@ internal static class JobRuns
             ? Coverage.IsThrough(plan, service.Id, run)
             : (ulong)(done + lost) >= service.Spec.Mode.TotalCompletions;
         if (!isThrough)
-            return run;
+        {
+            var last = service.Job!.LastRun;
+            if (run.Number == last || !StalledRuns.Is(plan, run))
+                return run;
+            return failures == 0
+                ? Ended(JobOutcome.Stopped, $"run {last} took its place")
+                : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
+        }
         return lost == 0
             ? Ended(JobOutcome.Complete, "")
             : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed for good{Last(failed)}");
@@ -153,7 +175,8 @@ internal static class JobRuns
         TaskPlan plan, JobPolicy policy, ImmutableArray<JobRun> runs, int history)
     {
         var ended = runs.Count(run => !run.IsOpen);
-        return [.. runs.Where(run => run.IsOpen
+        // Without a schedule, the last run is removed only together with its job.
+        return [.. runs.Where(run => run.IsOpen || (policy.Schedule.Length == 0 && run == runs[^1])
             || (ended-- <= history && !(policy.TimeToLive is { } time && !IsAhead(plan, run.EndedAt!.Value + time))))];
     }
 

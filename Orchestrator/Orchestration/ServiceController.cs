@@ -73,7 +73,8 @@ public sealed class ServiceController : IController
             || node.Status.State != old.Status.State || node.Status.IsFenced != old.Status.IsFenced
             || node.Spec.Availability != old.Spec.Availability;
         return isOtherwise || SchedulingEvents.MayFitOtherwise(node!, old!)
-            ? now.TasksOn(id).Values.Select(task => task.ServiceId.Value).Concat(_index.PerNode)
+            ? now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct()
+                .SelectMany(service => WaitingFor(service, now, before).Prepend(service.Value)).Concat(_index.PerNode)
                 .Distinct(StringComparer.Ordinal)
             : [];
     }

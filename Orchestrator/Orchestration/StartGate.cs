@@ -36,13 +36,16 @@ internal static class StartGate
     {
         if (condition == StartCondition.Completed && service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;
-        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+            && (condition == StartCondition.Completed || task.Status.State.IsTerminal()
+                || !NodeFitness.IsLost(state, task)));
         return condition switch
         {
             StartCondition.Started => wanted.Any(task =>
                 task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
             StartCondition.Healthy => wanted.Any(task => task.Status.State == TaskState.Running),
-            StartCondition.Completed => wanted.Any() && wanted.All(task => task.Status.State == TaskState.Complete),
+            StartCondition.Completed => wanted.Any() && wanted.All(task => task.Status.State == TaskState.Complete)
+                && wanted.All(new UpToDate(state, service).Is),
         };
     }
 }

@@ -45,6 +45,9 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     /// <summary>Names of the nodes that are not down, by id.</summary>
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>The managers hold the update back; <see cref="UpdateMessage"/> names the job.</summary>
+    public bool IsHeld => UpdateMessage.StartsWith("update waits for ", StringComparison.Ordinal);
+
     public bool IsJob => Kind is ServiceKind.ReplicatedJob or ServiceKind.GlobalJob;
 
     public bool IsGlobal => Kind is ServiceKind.Global or ServiceKind.GlobalJob;

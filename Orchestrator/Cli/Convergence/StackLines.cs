@@ -37,6 +37,7 @@ internal static class StackLines
                 VerdictKind.Verifying => ", waiting to see that it stays so",
                 VerdictKind.Converged => seen.IsJob ? " completed" : ", converged",
                 _ when seen.UpdateState == "rollback_started" => $", goes back: {seen.UpdateMessage}",
+                _ when seen.IsHeld => $", {seen.UpdateMessage}",
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MostStuck))
