@@ -28,11 +28,12 @@ internal sealed class LabCluster : IAsyncDisposable
     public int Hosts => _daemons.Count;
 
     /// <summary>Made with the commands that a user types.</summary>
-    public static async Task<LabCluster> StartAsync(Client client, int hosts, string runtime = "docker")
+    public static async Task<LabCluster> StartAsync(
+        Client client, int hosts, string runtime = "docker", string? dockerd = null)
     {
         Clients.Require(client);
         var cluster = new LabCluster(
-            runtime == "docker" ? await Lab.UpAsync(hosts) : await Lab.HostsAsync(hosts), client, runtime);
+            runtime == "docker" ? await Lab.UpAsync(hosts, dockerd) : await Lab.HostsAsync(hosts), client, runtime);
         try
         {
             for (var host = 1; host <= hosts; host++)

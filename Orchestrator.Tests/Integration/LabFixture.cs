@@ -23,6 +23,7 @@ public sealed class Lab : IAsyncDisposable
 
     private readonly FileStream _claim;
     private readonly string _id;
+    private string? _dockerd;
 
     private Lab(FileStream claim, int place)
     {
@@ -42,11 +43,12 @@ public sealed class Lab : IAsyncDisposable
     public string Network { get; }
 
     /// <summary>Starts hosts 1 to <paramref name="hosts"/>. Ignores the test where labs cannot run.</summary>
-    public static async Task<Lab> UpAsync(int hosts, CancellationToken ct = default)
+    /// <param name="dockerd">the engine's program; null is the lab's default, Engine 26</param>
+    public static async Task<Lab> UpAsync(int hosts, string? dockerd = null, CancellationToken ct = default)
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/dockerd"))
             Assert.Ignore("a lab needs root and /usr/sbin/dockerd");
-        return await MakeAsync(ct, ["up", Text(hosts)], ["image"]);
+        return await MakeAsync(dockerd, ct, ["up", Text(hosts)], ["image"]);
     }
 
     /// <summary>Hosts 1 to <paramref name="hosts"/> without engines. Ignores the test where labs cannot run.</summary>
@@ -54,12 +56,13 @@ public sealed class Lab : IAsyncDisposable
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/nft"))
             Assert.Ignore("hosts of a lab need root and /usr/sbin/nft");
-        return await MakeAsync(ct, ["hosts", Text(hosts)]);
+        return await MakeAsync(null, ct, ["hosts", Text(hosts)]);
     }
 
-    private static async Task<Lab> MakeAsync(CancellationToken ct, params string[][] steps)
+    private static async Task<Lab> MakeAsync(string? dockerd, CancellationToken ct, params string[][] steps)
     {
         var lab = Claim();
+        lab._dockerd = dockerd;
         try
         {
             await lab.ScriptAsync(ct, "down"); // what a killed test run may have left in this place
@@ -74,7 +77,7 @@ public sealed class Lab : IAsyncDisposable
         }
     }
 
-    /// <summary>Of the router between hosts and client; the hosts take it for their name server.</summary>
+    /// <summary>Of the router between hosts and client; the hosts' resolvers forward to it.</summary>
     public string RouterAddress => $"{Network}.254";
 
     internal NetworkSpace Router => Space("router");
@@ -227,6 +230,8 @@ public sealed class Lab : IAsyncDisposable
         start.Environment["LAB"] = Directory;
         start.Environment["LAB_ID"] = _id;
         start.Environment["LAB_NET"] = Network;
+        if (_dockerd is not null)
+            start.Environment["DOCKERD"] = _dockerd;
         return start;
     }
 

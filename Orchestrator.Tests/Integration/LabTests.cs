@@ -63,6 +63,23 @@ public sealed class LabTests
     }
 
     [Test]
+    public async Task A_host_is_set_up_like_a_common_server_also_after_a_reboot()
+    {
+        await using var lab = await Lab.UpAsync(1);
+        await lab.Reboot(1);
+        if (Environment.GetEnvironmentVariable("DOCKERD") is null)
+            Assert.That(await lab.DockerAsync(1, "version", "-f", "{{.Server.Version}}"), Does.StartWith("26."));
+        Assert.That((await lab.RunAsync(1, "sh", "-c", "cp /bin/true /run && /run/true")).ExitCode, Is.EqualTo(126));
+        Assert.That(await OutputAsync(lab, 1, "sysctl", "-n", "net.ipv4.conf.eth0.rp_filter"), Is.EqualTo("1\n"));
+        Assert.That(await OutputAsync(lab, 1, "cat", "/etc/resolv.conf"), Does.StartWith("nameserver 127.0.0.53\n"));
+        Assert.That(await OutputAsync(lab, 1, "getent", "hosts", "client"), Does.Contain("client.lab.test"));
+
+        (await lab.RunAsync(1, "busybox", "httpd", "-p", "127.0.0.53:53", "-h", lab.Pages)).Succeeded();
+        var own = await lab.RunAsync(1, "curl", "-sSm20", "--noproxy", "*", "http://127.0.0.53:53/ok");
+        Assert.That(own.Succeeded(), Is.EqualTo("ok"), "a test's own server replaces the stub resolver");
+    }
+
+    [Test]
     public async Task A_host_that_is_restarted_has_its_files_and_address_and_nothing_else()
     {
         await using var lab = await Lab.HostsAsync(2);

@@ -1,0 +1,1 @@
+CREATE TABLE writes (id uuid PRIMARY KEY);

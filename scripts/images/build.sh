@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# Builds stand-ins for the public images that the samples name, from unpacked Debian packages. Each image has busybox,
+# the application and its libraries, and follows the public image's conventions as far as the samples use them.
+# Called by scripts/lab-cache.
+#
+#   build.sh ROOT ARCHIVE     ROOT holds the packages' files; ARCHIVE is written for `docker load`
+set -euo pipefail
+shopt -s inherit_errexit
+root=$1 archive=$2 here=$(dirname "$0")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+files=$work/files manifest=()
+mkdir "$work/archive"
+ln -sfn usr/lib "$root/lib"
+ln -sfn usr/lib64 "$root/lib64"
+
+begin_image() { # begin_image USER UID
+  local applet
+  rm -rf "$files"
+  mkdir -p "$files"/{bin,etc,root,run,tmp,usr/local/bin,var}
+  chmod 1777 "$files/tmp"
+  ln -s ../run "$files/var/run"
+  cp "$root/usr/bin/busybox" "$files/bin"
+  for applet in $("$files/bin/busybox" --list); do [[ $applet == busybox ]] || ln -s busybox "$files/bin/$applet"; done
+  printf '%s\n' root:x:0:0::/root:/bin/sh "$1:x:$2:$2::/:/bin/sh" >"$files/etc/passwd"
+  printf '%s\n' root:x:0: "$1:x:$2:" >"$files/etc/group"
+  echo 'hosts: files dns' >"$files/etc/nsswitch.conf"
+}
+
+add() { (cd "$root" && cp -rL --parents "${@#/}" "$files"); }
+
+add_programs() { # with the libraries that they load
+  local program libraries library
+  for program; do
+    add "$program"
+    ln -s "$program" "$files/usr/local/bin"
+    libraries=$(chroot "$root" /usr/bin/ld.so --list "$program" | grep -oP '/\S+(?= \(| =>)')
+    for library in $libraries; do add "$library"; done
+  done
+}
+
+end_image() { # end_image NAME CONFIG: CONFIG is the image's "config" object
+  local sum
+  tar -C "$files" -cf "$work/layer" .
+  sum=$(sha256sum "$work/layer" | cut -d' ' -f1)
+  mv "$work/layer" "$work/archive/$sum.tar"
+  printf '{"architecture":"%s","os":"linux","rootfs":{"type":"layers","diff_ids":["sha256:%s"]},"config":%s}' \
+    "$(dpkg --print-architecture)" "$sum" "$2" >"$work/archive/$sum.json"
+  manifest+=("{\"Config\":\"$sum.json\",\"RepoTags\":[\"$1\"],\"Layers\":[\"$sum.tar\"]}")
+}
+
+begin_image postgres 999
+add_programs /usr/lib/postgresql/17/bin/{postgres,initdb,pg_ctl,pg_isready,psql}
+add /usr/lib/postgresql/17/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC
+rm -rf "$root/usr/share/postgresql/17/man"
+add /usr/share/postgresql/17
+install "$here/postgres-entrypoint.sh" "$files/usr/local/bin/docker-entrypoint.sh"
+install /dev/null "$files/bin/locale" # initdb asks it for the installed locales: none
+install -d -o 999 -g 999 -m 700 "$files"/{var/lib/postgresql/data,run/postgresql}
+end_image postgres:17 '{"Entrypoint":["docker-entrypoint.sh"],"Cmd":["postgres"],"StopSignal":"SIGINT",
+  "Env":["PGDATA=/var/lib/postgresql/data"],"Volumes":{"/var/lib/postgresql/data":{}},"ExposedPorts":{"5432/tcp":{}}}'
+
+begin_image nobody 65534
+add_programs /usr/bin/{etcd,etcdctl}
+rm -r "${files:?}/bin" # the public image has no shell
+end_image quay.io/coreos/etcd:v3.5.16 '{"Cmd":["/usr/local/bin/etcd"],"ExposedPorts":{"2379/tcp":{},"2380/tcp":{}}}'
+
+begin_image nginx 101
+add_programs /usr/sbin/nginx
+mkdir -p "$files"/{etc/nginx/conf.d,var/lib/nginx,var/log/nginx}
+cat >"$files/etc/nginx/nginx.conf" <<'CONF'
+user nginx;
+error_log stderr notice;
+events {}
+http {
+    access_log /dev/stdout;
+    include /etc/nginx/conf.d/*.conf;
+}
+CONF
+end_image nginx:1.26 '{"Cmd":["nginx","-g","daemon off;"],"StopSignal":"SIGQUIT","ExposedPorts":{"80/tcp":{}}}'
+
+(IFS=,; echo "[${manifest[*]}]") >"$work/archive/manifest.json"
+tar -C "$work/archive" -cf "$archive" .
