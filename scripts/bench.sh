@@ -36,21 +36,6 @@ for name in "${names[@]}"; do
     { echo "bench.sh: no figures named '$name'; there are: ${usual[*]} fleet" >&2; exit 2; }
 done
 
-install_etcd() {
-  command -v etcd >/dev/null && return
-  if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-    echo "bench.sh: etcd is not installed, and this is not root on Debian: raft runs without it" >&2
-    return
-  fi
-  # The package would start a service of its own.
-  local policy=/usr/sbin/policy-rc.d made=
-  [ -e $policy ] || { printf '#!/bin/sh\nexit 101\n' >$policy; chmod +x $policy; made=1; }
-  export DEBIAN_FRONTEND=noninteractive
-  { apt-get update -qq && apt-get install -y -qq --no-install-recommends etcd-server; } >&2 ||
-    echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2
-  [ -z "$made" ] || rm -f $policy
-}
-
 log=$(mktemp)
 export SWARMNET_BENCH_OUT=$log.figures
 trap 'rm -f "$log" "$SWARMNET_BENCH_OUT"' EXIT
@@ -71,7 +56,16 @@ measure() {
 }
 
 for name in "${names[@]}"; do
-  [ "$name" != raft ] || install_etcd
+  case $name in
+    raft) command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
+      echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
+    start | lifecycle | network)
+      scripts/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
+      command -v dockerd >/dev/null || scripts/need-packages.sh docker.io
+      [ "$name" != network ] || scripts/need-packages.sh iperf3
+      # The lab would fall back to the machine's engine, whose results are not comparable.
+      [ -n "${DOCKERD:-}" ] || scripts/lab-cache engine >/dev/null ;;
+  esac
   # Managers and thousands of nodes share this machine: none is to be taken for lost because it has to wait for a processor.
   # OpenSSL's own choice of curves, since a host's may cost ten times as much for each session.
   case $name in page | fleet) export SWARMNET_RAFT_ELECTION=5s OPENSSL_CONF=/dev/null ;; esac
