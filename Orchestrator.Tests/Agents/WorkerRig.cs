@@ -32,6 +32,7 @@ internal sealed class WorkerRig : IAsyncDisposable
         {
             Loggers = NullLoggerFactory.Instance,
             Network = Network,
+            IsHostStopping = (_, _) => Task.FromResult(IsHostStopping),
             Chance = new Chance(() => 0),
         };
         Context = context;
@@ -47,6 +48,8 @@ internal sealed class WorkerRig : IAsyncDisposable
     }
 
     public AgentContext Context { get; }
+
+    public bool IsHostStopping { get; set; }
 
     public RunnerTable Runners => _runners;
 

@@ -21,6 +21,16 @@ internal static class Assignments
         Template = new TaskTemplate { Container = new ContainerSpec { Image = "web:1" } },
     };
 
+    /// <summary>In slot 1, with a writable bind mount.</summary>
+    public static Assignment Writer(int number = 1) => Of(number) with
+    {
+        Slot = 1,
+        Template = new TaskTemplate
+        {
+            Container = new ContainerSpec { Image = "db:1", Mounts = [new Mount { Type = MountType.Bind, Source = "/srv", Target = "/data" }] },
+        },
+    };
+
     /// <summary>On a network of the cluster, at 10.0.1.5.</summary>
     public static Assignment Networked(int number = 1) => Of(number) with
     {

@@ -21,7 +21,7 @@ public sealed class NodeLivenessTests
         {
             Id = new ClusterId("c"), Spec = new ClusterSpec { HeartbeatPeriod = TimeSpan.FromSeconds(5) },
         }));
-        plane.AddNode("one");
+        plane.AddNode("one", node => node with { Description = node.Description with { Abilities = AgentAbilities.ProbesAndFencing } });
         start = plane.Now.AddHours(1);
     }
 
@@ -42,6 +42,38 @@ public sealed class NodeLivenessTests
         plane.SetNodeState("one", NodeState.Unknown);
         Assert.That(Judge(111).Suspects, Is.Empty);
         Assert.That(Judge(115).Lost, Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void A_restarted_manager_waits_minutes_for_its_own_node()
+    {
+        var signs = new SignsOfLife(seen, start) { Self = "one" };
+        Assert.That(Judge(signs, 300).Lost, Is.Zero);
+        Assert.That(Judge(signs, 630).Lost, Is.EqualTo(1));
+    }
+
+    [TestCase(100, 0)]
+    [TestCase(115, 1)]
+    public void Other_nodes_are_judged_only_while_the_own_heartbeats_arrive(int ownHeartbeat, int lost)
+    {
+        plane.AddNode("two");
+        plane.AddNode("three");
+        plane.AddNode("four");
+        Heard(ownHeartbeat);
+        seen["two"] = new LastSign(start.AddSeconds(100));
+        seen["three"] = seen["four"] = new LastSign(start.AddSeconds(115));
+        var signs = NodeLiveness.Listen(plane.State, new SignsOfLife(seen, start) { Self = "one" }, start.AddSeconds(116));
+        Assert.That(Judge(signs, 116).Lost, Is.EqualTo(lost));
+    }
+
+    [TestCase(AgentAbilities.None, 0)]
+    [TestCase(AgentAbilities.ProbesAndFencing, 1)]
+    public void Only_a_node_that_can_fence_counts_as_fenced(AgentAbilities abilities, int fenced)
+    {
+        AddTask("db", exclusive: true, grace: 1);
+        plane.ChangeNode("one", node => node with { Description = node.Description with { Abilities = abilities } });
+        plane.SetNodeState("one", NodeState.Down);
+        Assert.That(Judge(1000).Fenced, Has.Length.EqualTo(fenced));
     }
 
     [Test]

@@ -106,7 +106,8 @@ internal static class NodeLiveness
     /// </summary>
     public static bool IsFenced(StateSnapshot state, Node node, SignsOfLife signs, DateTimeOffset now)
     {
-        if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false })
+        if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false }
+            || !node.Description.Abilities.HasFlag(AgentAbilities.ProbesAndFencing))
             return false;
         var heard = signs.LastSeen.TryGetValue(node.Key, out var last) ? last.At : signs.StartedAt;
         if (heard + Exclusiveness.Lease + Exclusiveness.Margin > now)

@@ -18,11 +18,12 @@ internal static class TaskList
         var nodes = filters["node"].Select(text => Lookups.Node(state, text).Id).ToHashSet();
         var states = filters["desired-state"].Select(DesiredState).ToHashSet();
         var current = filters["_up-to-date"] is [var text, ..] ? Flag(text) : (bool?)null;
+        var checks = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>
             (services.Count == 0 || services.Contains(task.ServiceId))
             && (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
             && (states.Count == 0 || states.Contains(Restarts.DesiredOf(state, task)))
-            && (current is null || IsUpToDate(state, task) == current)
+            && (current is null || IsUpToDate(state, task, checks) == current)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
             && SpecFits(state, task, filters));
@@ -52,8 +53,15 @@ internal static class TaskList
         return state.TasksOf(id).IsEmpty ? Lookups.Service(state, text).Id : id;
     }
 
-    private static bool IsUpToDate(StateSnapshot state, ServiceTask task) =>
-        state.Service(task.ServiceId)?.TemplateRevision == task.Revision;
+    /// <summary>Includes tasks that an update keeps; clients would wait forever for their replacement.</summary>
+    private static bool IsUpToDate(StateSnapshot state, ServiceTask task, Dictionary<ServiceId, UpToDate> checks)
+    {
+        if (state.Service(task.ServiceId) is not { } service)
+            return false;
+        if (!checks.TryGetValue(service.Id, out var check))
+            checks[service.Id] = check = new UpToDate(state, service);
+        return task.Revision == service.TemplateRevision || (task.Desired <= TaskState.Complete && check.Is(task));
+    }
 
     private static TaskState DesiredState(string word)
     {

@@ -14,6 +14,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private readonly Dictionary<(ServiceId, ulong), TaskSpecDto> _templates = [];
     private readonly Dictionary<NetworkId, StoredNetworkDto> _networks = [];
     private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _successors = [];
+    private readonly Dictionary<ServiceId, WriterGate> _writers = [];
 
     public TaskDto Write(ServiceTask task) => new()
     {
@@ -72,7 +73,27 @@ internal sealed class TaskMapper(StateSnapshot state)
         if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
             && state.Service(task.ServiceId) is { } service && StartGate.ReasonToWait(state, service) is { } waits)
             return waits;
-        return task.Eviction?.Reason ?? NewerFiles(task) ?? CrashLoop(task);
+        return task.Eviction?.Reason ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
+    }
+
+    private string? NodeDown(ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, NodeId: { } id } && task.Status.State.HoldsResources()
+        && state.Node(id) is { IsDown: true } node
+            ? $"node {node.Description.Hostname} is down: this is the task's last known state"
+            : null;
+
+    /// <summary>Only one outside the task's slot: within a slot, the listing shows the handover.</summary>
+    private string? Predecessor(ServiceTask task)
+    {
+        if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }
+            || !WritableMounts.NeedSingleWriter(
+                state.SpecOf(task).Template.Container, state.Service(task.ServiceId)?.Spec.Update?.Order))
+            return null;
+        if (!_writers.TryGetValue(task.ServiceId, out var writers))
+            _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
+        return writers.PredecessorOf(task) is { } old && (old.ServiceId != task.ServiceId || old.Place != task.Place)
+            ? $"waits for task {state.NameOf(old)}.{old.Id} to stop, which writes to the same mount"
+            : null;
     }
 
     /// <summary>The versions of secrets and configs that it was replaced for; null when it was not, or not for them.
