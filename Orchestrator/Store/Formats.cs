@@ -65,6 +65,8 @@ public static class Formats
         SwarmNetwork { ExtraSubnets.IsEmpty: false } => true,
         Node { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => true,
         AttachedContainer container => !container.Names.IsEmpty,
+        Service { Spec: { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } } => true,
+        ServiceRevision { Spec: { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } } => true,
         Node { Description.Volumes: not null } => true,
         Node { Status.IsDataPathDown: true } => true,
         _ => false,
