@@ -31,6 +31,7 @@ public sealed partial class Agent : IDisposable
     private readonly EngineNetworkKeeper _engineNetworks;
     private readonly GuestDesk _guests;
     private readonly GuestServer _guestServer;
+    private readonly VolumeAgent _volumes;
     private readonly TaskMeter _meter;
     private readonly ILogger _log;
 
@@ -51,6 +52,7 @@ public sealed partial class Agent : IDisposable
             StatusChanged = outbox.Put,
             CallFailed = CallFailed,
         });
+        _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
         _ports = new LocalPorts(context.Network, runners.Records);
         _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
@@ -72,7 +74,7 @@ public sealed partial class Agent : IDisposable
         _fence = new Fence(context, runners, lease) { Asks = () => _sessions!.Wake() };
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
         {
-            Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence,
+            Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
         };
         _sessions = new SessionLoop(context, session, runners);
         _renewal = new CertificateRenewal(context, _roster, Renewed);
@@ -106,6 +108,7 @@ public sealed partial class Agent : IDisposable
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
             _guests.RunAsync(stop.Token), _guestServer.RunAsync(stop.Token), _fence.RunAsync(stop.Token),
+            _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
         ct.ThrowIfCancellationRequested();

@@ -17,6 +17,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     private readonly ILogger _log = agent.Loggers.CreateLogger<EngineMonitor>();
     private readonly Signal _suspected = new(agent.Clock);
     private readonly Lock _gate = new();
+    private volatile VolumeRemovalResult[] _removals = [];
     private bool _hasAsked;
     private long? _unavailableSince;
     private NodeDescription _current = WithHost(
@@ -25,7 +26,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
 
     public NodeDescription Current => Volatile.Read(ref _current);
 
-    /// <summary>A call to the runtime was not answered: ask now.</summary>
+    /// <summary>A call to the runtime timed out, or the description is outdated: refresh it now.</summary>
     public void Suspect()
     {
         if (Current.RuntimeError.Length == 0)
@@ -34,6 +35,13 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
 
     /// <summary>What the node says of its networks is another thing now.</summary>
     public void TakeNetworking() => TryReplace();
+
+    /// <summary>The results go out with the next inventory, which no longer lists the removed volumes.</summary>
+    public void ReportRemovals(VolumeRemovalResult[] results)
+    {
+        _removals = results;
+        Suspect();
+    }
 
     /// <summary>Asks once; the answer, or why there is none, is <see cref="Current"/>.</summary>
     public async Task AskAsync(TimeSpan limit, CancellationToken ct)
@@ -80,8 +88,11 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     {
         try
         {
+            var removals = _removals;
             var told = await Timed.RunAsync(agent.Runtime.DescribeAsync, limit, agent.Clock, ct);
             _unavailableSince = null;
+            if (removals.Length > 0)
+                told = told with { Volumes = (told.Volumes ?? new()) with { Removals = [.. removals] } };
             return WithHost(told, agent) with { Resources = WithGeneric(told.Resources, agent.Options) };
         }
         catch (RuntimeException e)
@@ -100,6 +111,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
         Abilities = AgentAbilities.PullPolicies | AgentAbilities.Conditions
+            | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0),
     };
 

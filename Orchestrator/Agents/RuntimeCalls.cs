@@ -162,6 +162,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 Files = agent.Files.Prepare(container, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,
+                RequiredVolumes = task.RequiredVolumes,
             };
         }
         catch (TemplateException e)

@@ -27,6 +27,10 @@ internal static class AffectedNodes
                 case Table.Nodes:
                     nodes.Add(new NodeId(key.Key));
                     break;
+                case Table.Volumes when (change.Snapshot.Volumes.GetValueOrDefault(key.Key)
+                    ?? before.Volumes.GetValueOrDefault(key.Key)) is { } volume:
+                    nodes.Add(volume.NodeId);
+                    break;
                 case Table.Tasks when NodeOf(before, change.Snapshot, key.Key) is { } node:
                     nodes.Add(node);
                     break;

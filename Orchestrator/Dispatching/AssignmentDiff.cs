@@ -54,7 +54,10 @@ internal static class AssignmentDiff
             if (task is null && told is not null)
                 removed.Add(new TaskId(key));
             else if (ToldOf(task, runsOn) is { } desired && desired != told)
-                put.Add(AssignmentOf(task!, state, node) with { Desired = desired });
+                put.Add(AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state) with
+                {
+                    Desired = desired,
+                });
         }
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), new AssignmentView(tasks, held));
     }

@@ -15,6 +15,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     private NodeDescription _description = new();
     private SessionFiles _files = new([]);
     private AssignmentView _view = AssignmentView.Nothing;
+    private ImmutableArray<VolumeRemoval> _removals = [];
     private ulong _setNumber;
 
     /// <summary>What was compared last; the row as it was before.</summary>
@@ -67,6 +68,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
                 await SendNetworksAsync(table, ct);
                 await SendFilesAsync(table.State, ct);
                 await SendAssignmentsAsync(table.State, ct);
+                await SendVolumeRemovalsAsync(table.State, ct);
             }
             await session.NudgedAsync(ct);
         }
@@ -151,6 +153,16 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             return;
         await session.Outbound.Writer.WriteAsync(set, ct);
         _setNumber = set.ResultsIn;
+    }
+
+    private async Task SendVolumeRemovalsAsync(StateSnapshot state, CancellationToken ct)
+    {
+        var removals = AssignedVolumes.RemovalsOn(state, session.Node);
+        if (removals.SequenceEqual(_removals)
+            || !Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Volumes))
+            return;
+        _removals = removals;
+        await session.Outbound.Writer.WriteAsync(new VolumeRemovalSet { Removals = removals }, ct);
     }
 
     private async Task SayRemovedAsync(CancellationToken ct)

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Serialization;
@@ -218,7 +219,8 @@ internal static class StatusDecision
                         ?? (status.State == TaskState.Running && state.Level >= Formats.Lifecycle ? now : null),
                 };
         }
-        return [.. changed.Values.Select(Change.Update)];
+        // Volumes first: if the changes are split, no status is stored before its consequences.
+        return [.. VolumeProgress.After(state, changed.Values, now), .. changed.Values.Select(Change.Update)];
     }
 
     /// <summary>Observed state only grows; within a state the newer word counts; an end is final.</summary>

@@ -55,7 +55,7 @@ internal sealed class LeaderWork
         IController[] controllers =
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
-            new RebalancingController(),
+            new RebalancingController(), new VolumeController(),
         ];
         foreach (var controller in controllers)
             loops.Start(controller.Name, LoopOf(controller).RunAsync);

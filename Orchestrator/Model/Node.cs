@@ -135,6 +135,9 @@ public enum AgentAbilities
 
     /// <summary>It verifies, reports and removes volumes.</summary>
     Volumes = 8,
+
+    /// <summary>It applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
+    NoNewPrivileges = 512,
 }
 
 public enum NodeState

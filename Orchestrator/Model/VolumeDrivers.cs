@@ -16,7 +16,10 @@ public static class VolumeDrivers
     /// </summary>
     public static bool IsLocal(DriverConfig? driver) => driver is null || (NameOf(driver) == Local
         && driver.Options.GetValueOrDefault("type", "") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs"
-        && !driver.Options.GetValueOrDefault("o", "").Split(',').Any(option => option.Trim() is "bind" or "rbind"));
+        && !IsBind(driver));
+
+    /// <summary>The volume keeps no data on the node.</summary>
+    public static bool IsRemote(DriverConfig? driver) => !IsLocal(driver) && !IsBind(driver!);
 
     /// <summary>Hash of driver and options, which may hold a password; 0 for the defaults.</summary>
     public static uint Fingerprint(DriverConfig? driver) =>
@@ -29,6 +32,9 @@ public static class VolumeDrivers
     public static string OptionsIgnored(string volume, string where) =>
         $"volume {volume} keeps its previous driver options {where}: Docker does not change an existing volume. To "
         + "apply the new options, give the volume a new name";
+
+    private static bool IsBind(DriverConfig driver) =>
+        driver.Options.GetValueOrDefault("o", "").Split(',').Any(option => option.Trim() is "bind" or "rbind");
 
     private static string NameOf(DriverConfig driver) => driver.Name.Length == 0 ? Local
         : driver.Name.EndsWith(DefaultTag, StringComparison.Ordinal) ? driver.Name[..^DefaultTag.Length]

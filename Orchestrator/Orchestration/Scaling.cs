@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 
 namespace Orchestrator.Orchestration;
@@ -19,6 +20,11 @@ internal static class Scaling
         var slots = plan.Wanted.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MostAtOnce));
+        // Slots with data keep their numbers: the members of a database cluster are 1 to N.
+        else if (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
+            && service.Spec.Template.Container.Mounts.Any(
+                mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)))
+            Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
         else
             Shrink(plan, Victims(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
     }

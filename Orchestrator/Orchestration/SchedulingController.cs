@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Preemption;
@@ -30,7 +31,7 @@ public sealed class SchedulingController : IController
     /// <summary>Reasons proposed together; they may be long.</summary>
     private const int MostReasonsInOnePart = 500;
 
-    private readonly Scheduler _scheduler = new();
+    private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
     /// <summary>Since the last decision; at first it is not known what did.</summary>
     private WakeEvents _happened = WakeEvents.All;
@@ -77,7 +78,7 @@ public sealed class SchedulingController : IController
             .Where(refusal => refusal.Task.Status.Error != refusal.Reason && !making.Contains(refusal.Task.Id))
             .Chunk(MostReasonsInOnePart)
             .Select(part => Explain(part, context.Now));
-        return new ControllerDecision([.. placed, .. preempted, .. refused], null);
+        return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
     }
 
     private static IEnumerable<ImmutableArray<Placed>> InParts(ImmutableArray<Placed> placed)
@@ -87,7 +88,7 @@ public sealed class SchedulingController : IController
         for (var at = 0; at < placed.Length; at++)
         {
             bytes += RowBytes + (AttemptBytes * (placed[at].Task.Restart?.Attempts.Length ?? 0))
-                + (AddressBytes * placed[at].Addresses.Length);
+                + (AddressBytes * placed[at].Addresses.Length) + (RowBytes * placed[at].Volumes.Length);
             nodes.Add(placed[at].Node.Id);
             if (bytes < PartBytes && nodes.Count < MostNodesInOnePart && at + 1 < placed.Length)
                 continue;
@@ -114,7 +115,10 @@ public sealed class SchedulingController : IController
                 State = TaskState.Assigned, Timestamp = now, Message = "scheduler assigned task to node",
             },
         }));
-        return new Transaction { Changes = [.. nodes, .. tasks] };
+        // Of a volume that several tasks share, the row with the most slots is the newest.
+        var volumes = part.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
+            .GroupBy(volume => volume.Key).Select(rows => VolumeDraft.ChangeOf(rows.MaxBy(row => row.Slots.Length)!));
+        return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
     }
 
     /// <summary>Nobody is pushed out for a task that waits no more, or for a node that is not what it was.</summary>

@@ -129,6 +129,9 @@ public sealed record RuntimeTask(
 
     public PullPolicy Pull { get; init; }
 
+    /// <inheritdoc cref="Assignment.RequiredVolumes"/>
+    public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
+
     /// <summary>Told what the task's users should know of its preparation though it succeeds.</summary>
     public Action<string> Notify { get; init; } = _ => { };
 }

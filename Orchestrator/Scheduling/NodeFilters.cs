@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Templating;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 
@@ -19,6 +20,9 @@ internal enum FilterScope
 
     /// <summary>The group's own tasks too.</summary>
     Group,
+
+    /// <summary>The one task that is being placed.</summary>
+    Task,
 }
 
 /// <summary>One reason why a node cannot take a task.</summary>
@@ -62,6 +66,13 @@ internal static class NodeFilters
         {
             Wakes = WakeEvents.TaskEnds,
             Detail = (group, _) => NetworkRefusals.PublishedPort(group),
+        },
+        // The scheduler only tries the nodes that have the volumes; this filter explains why.
+        new("volumes", FilterScope.Task, (group, candidate) => group.Data.MissingOn(candidate.Node.Id) is null,
+            (_, n) => $"volume not on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.Volumes,
+            Detail = (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail,
         },
         new("ready", FilterScope.Fixed, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")
         {
@@ -114,6 +125,12 @@ internal static class NodeFilters
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.Conditions(candidate),
+        },
+        new("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
+            (_, n) => $"swarmnet is too old on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeReady,
+            Detail = (group, candidate) => RefusalDetails.Version(candidate, MissingFeature(group, candidate)!),
         },
         new("ports", FilterScope.Group, HasPortsFree, (_, n) => $"host-mode port already in use on {Nodes(n)}")
         {
@@ -230,7 +247,13 @@ internal static class NodeFilters
         Can(AgentAbilities.TaskFiles, group, candidate);
 
     private static bool KnowsConditions(SpecialNodes group, Candidate candidate) =>
-        Can(AgentAbilities.Conditions, group, candidate);
+        Can(AgentAbilities.Conditions, group, candidate)
+        || !TemplateExpander.HasConditions(group.Request.Spec.Template.Container);
+
+    private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
+        !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
+        : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
+        : null;
 
     private static bool Can(AgentAbilities ability, SpecialNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;

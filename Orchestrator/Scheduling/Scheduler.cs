@@ -11,6 +11,9 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null
 {
     /// <summary>An address on each of its networks.</summary>
     public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
+
+    /// <summary>The task's local volumes, as they are to be stored with the placement.</summary>
+    public ImmutableArray<Volume> Volumes { get; init; } = [];
 }
 
 /// <summary>A task that fits nowhere, and why.</summary>
@@ -21,6 +24,9 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 {
     /// <summary>Each for one of the refused.</summary>
     public ImmutableArray<Preempted> Preempted { get; init; } = [];
+
+    /// <summary>When to decide again for the tasks that wait for <see cref="Scheduler.StackDelay"/>.</summary>
+    public DateTimeOffset? WakeAt { get; init; }
 }
 
 /// <summary>
@@ -34,6 +40,12 @@ public sealed class Scheduler
     private CandidateTable? _table;
     private NodePools? _pools;
     private Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _waiting = [];
+
+    /// <summary>
+    /// Clients create the services of a stack one by one. A new volume is bound this long after the last one, so that
+    /// the constraints of all its users are known.
+    /// </summary>
+    public TimeSpan StackDelay { get; init; }
 
     /// <summary>What could let something fit that fitted nowhere in the last decision.</summary>
     public WakeEvents Awaited { get; private set; } = WakeEvents.All;
@@ -49,7 +61,10 @@ public sealed class Scheduler
         _pools.Trim();
         var tasks = state.UnplacedTasks.ToArray();
         _addresses.Begin(state);
-        var run = new SchedulingRun(state, new RunNetworks(state, _addresses), _pools, now, seed);
+        var run = new SchedulingRun(state, new RunNetworks(state, _addresses), _pools, now, seed)
+        {
+            StackDelay = StackDelay,
+        };
         var groups = GroupsOf(tasks, state);
         var former = _waiting;
         _waiting = [];

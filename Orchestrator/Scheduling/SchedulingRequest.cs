@@ -30,6 +30,8 @@ internal sealed class SchedulingRequest
         Plugins = NeededPlugins.Of(spec.Template);
         Needs = (Pulling.NeedsNewer(state.Service(service)?.Spec ?? spec) ? AgentAbilities.PullPolicies : 0)
             | (spec.Template.Container.NamesFiles ? AgentAbilities.TaskFiles : 0)
+            | (NeedsProbesOrFencing(spec) ? AgentAbilities.ProbesAndFencing : 0)
+            | (spec.Template.Container.NoNewPrivileges ? AgentAbilities.NoNewPrivileges : 0)
             | (TemplateExpander.HasConditions(spec.Template.Container) ? AgentAbilities.Conditions : 0);
         Dependencies = Model.Dependencies.Of(spec);
         Strategy = Strategies.Of(spec.Labels) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
@@ -136,6 +138,9 @@ internal sealed class SchedulingRequest
             return new PoolKey(Strategy, NanoCpus, MemoryBytes, rest);
         }
     }
+
+    private static bool NeedsProbesOrFencing(ServiceSpec spec) =>
+        !spec.Labels.IsEmpty && (Exclusiveness.IsIn(spec.Labels) || spec.Labels.Keys.Any(Probing.IsLabel));
 
     /// <summary>Texts of which no two lists of lists make the same.</summary>
     private static string Joined(params ReadOnlySpan<IEnumerable<string>> lists)

@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Explaining;
+using Orchestrator.Scheduling.Locality;
 using Orchestrator.Scheduling.Preemption;
 using Orchestrator.Store;
 
@@ -15,7 +16,14 @@ internal sealed class SchedulingRun(
     private readonly Dictionary<int, string> _refused = [];
     private readonly Dictionary<int, TaskGrant> _grants = [];
     private readonly Dictionary<int, ImmutableArray<NetworkAddress>> _addresses = [];
+    private readonly Dictionary<int, ImmutableArray<Volume>> _volumes = [];
     private Candidate?[] _nodes = [];
+    private DateTimeOffset? _wakeAt;
+
+    /// <inheritdoc cref="Scheduler.StackDelay"/>
+    public TimeSpan StackDelay { get; init; }
+
+    public VolumeLocator Volumes => field ??= new(state, now);
 
     /// <summary>Places tasks of one service and revision; when one does not fit, none of those after it does.</summary>
     /// <param name="tasks">all that wait, the same at every call</param>
@@ -23,13 +31,15 @@ internal sealed class SchedulingRun(
     public WakeEvents Place(ServiceTask[] tasks, TaskGroup these)
     {
         Array.Resize(ref _nodes, tasks.Length);
-        var group = StandingOf(these.Request);
         var needed = these.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(these.Request);
+        var group = StandingOf(these.Request);
         if (tasks[these.From].OnlyNode is not null)
             return PlaceEachOnItsNode(tasks, these, group, needed);
         for (var at = these.From; at < these.To; at++)
             if (MovedFrom(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
+        if (!these.Request.Spec.Template.Container.Mounts.IsEmpty)
+            return PlaceWithData(tasks, these, group, needed);
         var place = PlacementOf(group);
         for (var next = these.From; next < these.To; next++)
         {
@@ -44,6 +54,85 @@ internal sealed class SchedulingRun(
             return reason.Wakes;
         }
         return WakeEvents.None;
+    }
+
+    /// <summary>Tasks with data are placed first, so that the others are spread around them.</summary>
+    private WakeEvents PlaceWithData(
+        ServiceTask[] tasks, TaskGroup these, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+    {
+        if (Volumes.HasNewVolume(tasks[these.From]) && WaitsForStack(these.Request.Spec))
+            return WakeEvents.None;
+        var wakes = WakeEvents.None;
+        var free = Enumerable.Range(these.From, these.To - these.From).Where(at => !DecideByData(at)).ToList();
+        if (free.Count == 0)
+            return wakes;
+        var place = PlacementOf(group);
+        var (bound, refused) = (new List<int>(), new List<int>());
+        foreach (var at in free)
+            if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
+                bound.Add(at); // an earlier task of this loop has bound the volume that they share
+            else if (refused.Count == 0 && IsPossible(group) && place() is { } node)
+                Note(tasks, at, node, group, needed);
+            else
+                refused.Add(at);
+        if (refused.Count > 0)
+        {
+            var reason = RefusalReason.Of(group, _table);
+            wakes |= reason.Wakes | WakeEvents.Volumes;
+            foreach (var (at, text) in refused.Zip(
+                TextsFor([.. refused.Select(at => tasks[at])], these.Priority, group, reason.Text)))
+                _refused.Add(at, text);
+        }
+        bound.ForEach(at => DecideByData(at));
+        return wakes;
+
+        // Places or refuses the task; false if it may go to any node.
+        bool DecideByData(int at)
+        {
+            var data = group.Data = Volumes.Locate(tasks[at]);
+            var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
+            if (nodes.Where(node => NodeFilters.All.PassAll(group, node)).MinBy(group.RankOf) is { } best)
+            {
+                _table.Journal.Add(best.Index);
+                group.Place(best);
+                Note(tasks, at, best, group, needed);
+            }
+            else if (!data.Required.IsEmpty)
+            {
+                var reason = data.Refusal(group, _table);
+                wakes |= reason.Wakes;
+                _refused.Add(at, nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only
+                    ? TextsFor([tasks[at]], these.Priority, group, reason.Text, only).First()
+                    : reason.Text);
+            }
+            else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
+            {
+                wakes = WakeEvents.All;
+                _refused.Add(at, RefusalReason.OnItsNode(group, last).Text);
+            }
+            group.Data = DataLocation.Anywhere;
+            return _nodes[at] is not null || _refused.ContainsKey(at);
+        }
+    }
+
+    /// <summary>
+    /// The slot's last node is worth waiting for: it has only missed a heartbeat, or the task's own predecessor is in
+    /// the way.
+    /// </summary>
+    private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group) =>
+        Volumes.LastRunOf(task) is { Eviction: null } last && last.NodeId == node.Node.Id
+        && (node.Node.Status.State == NodeState.Unknown
+            || (last.Status.State.HoldsResources() && NodeFilters.Fixed.PassAll(group, node)
+                && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst
+                && PlacementFit.HasRoomInsteadOf(state, last, task)));
+
+    private bool WaitsForStack(ServiceSpec spec)
+    {
+        // The creation time comes from another manager's clock, which may be far ahead.
+        if (VolumeSharing.LastAdditionToStack(state, spec) is not { } added || (now - added).Duration() >= StackDelay)
+            return false;
+        _wakeAt = _wakeAt < added + StackDelay ? _wakeAt : added + StackDelay;
+        return true;
     }
 
     /// <summary>Tasks that have one node to go to: what refuses one says nothing of the others.</summary>
@@ -80,6 +169,8 @@ internal sealed class SchedulingRun(
             _grants.Add(at, grant);
         if (!group.Request.Networks.IsEmpty)
             _addresses.Add(at, networks.Take(group.Request.Networks));
+        if (!group.Request.Spec.Template.Container.Mounts.IsEmpty)
+            _volumes.Add(at, Volumes.Bind(tasks[at], node.Node));
         if (needed is not null)
             _preemptions.Keep(node, needed);
         _neighbours.Placed.Add(tasks[at], node.Index);
@@ -108,10 +199,14 @@ internal sealed class SchedulingRun(
                 placed.Add(new Placed(tasks[at], node.Node, _grants.GetValueOrDefault(at))
                 {
                     Addresses = _addresses.GetValueOrDefault(at, []),
+                    Volumes = _volumes.GetValueOrDefault(at, []),
                 });
             else if (_refused.TryGetValue(at, out var reason))
                 refused.Add(new Refused(tasks[at], reason));
-        return new(placed.DrainToImmutable(), refused.ToImmutable()) { Preempted = [.. _preemptions.Made] };
+        return new(placed.DrainToImmutable(), refused.ToImmutable())
+        {
+            Preempted = [.. _preemptions.Made], WakeAt = _wakeAt,
+        };
     }
 
     /// <summary>As the next task of the group finds the nodes.</summary>

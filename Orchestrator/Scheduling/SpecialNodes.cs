@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Affinities;
+using Orchestrator.Scheduling.Locality;
 using Orchestrator.Scheduling.Sharing;
 using Orchestrator.Store;
 
@@ -36,6 +37,9 @@ internal sealed class SpecialNodes
     public SchedulingRequest Request { get; }
 
     public RunNetworks Networks { get; }
+
+    /// <summary>Of the task that is being placed: the slots of one group may have different volumes.</summary>
+    public DataLocation Data { get; set; } = DataLocation.Anywhere;
 
     /// <summary>A number that no other group of the table has, from 1.</summary>
     public long Group => _group;

@@ -21,6 +21,7 @@ internal sealed class StateBuilder
     private readonly SortedMapBuilder<Hook> _hooks;
     private readonly SortedMapBuilder<ServiceHook> _serviceHooks;
     private readonly SortedMapBuilder<Volume> _volumes;
+    private readonly GroupedMapBuilder<Volume> _volumesByNode;
     private readonly ClaimTable _claims;
     private readonly ServiceContents _contents;
     private readonly TaskTable _tasks;
@@ -41,6 +42,7 @@ internal sealed class StateBuilder
         _hooks = state.Hooks.ToBuilder();
         _serviceHooks = state.ServiceHooks.ToBuilder();
         _volumes = state.Volumes.ToBuilder();
+        _volumesByNode = new(state.VolumesByNode);
         _claims = new ClaimTable(state.Claims);
         Level = state.Level;
         _contents = new ServiceContents(state.ByService, changes);
@@ -127,7 +129,7 @@ internal sealed class StateBuilder
             Table.PageTokens => _pageTokens.Remove(key),
             Table.Hooks => _hooks.Remove(key),
             Table.ServiceHooks => _serviceHooks.Remove(key),
-            Table.Volumes => _volumes.Remove(key),
+            Table.Volumes => _volumesByNode.Open(_volumes[key].NodeId.Value).Remove(key) && _volumes.Remove(key),
         };
         return null;
     }
@@ -149,6 +151,7 @@ internal sealed class StateBuilder
         Hooks = _hooks.ToImmutable(),
         ServiceHooks = _serviceHooks.ToImmutable(),
         Volumes = _volumes.ToImmutable(),
+        VolumesByNode = _volumesByNode.ToImmutable(),
         Claims = _claims.ToImmutable(),
         Tasks = _tasks.All,
         ByService = _contents.ToImmutable(),
@@ -189,7 +192,9 @@ internal sealed class StateBuilder
             case PageToken token: _pageTokens[token.Key] = token; break;
             case Hook hook: _hooks[hook.Key] = hook; break;
             case ServiceHook hook: _serviceHooks[hook.Key] = hook; break;
-            case Volume volume: _volumes[volume.Key] = volume; break;
+            case Volume volume:
+                _volumesByNode.Open(volume.NodeId.Value)[volume.Key] = _volumes[volume.Key] = volume;
+                break;
             default: throw new InvariantException($"no table holds {value.GetType().Name}");
         }
         return null;

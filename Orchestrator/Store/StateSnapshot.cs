@@ -64,6 +64,8 @@ public sealed class StateSnapshot
 
     internal SortedMap<TaskMap> ByNode { get; init; } = SortedMap<TaskMap>.Empty;
 
+    internal SortedMap<SortedMap<Volume>> VolumesByNode { get; init; } = SortedMap<SortedMap<Volume>>.Empty;
+
     /// <summary>By <see cref="UnplacedKey"/>.</summary>
     internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
 
@@ -173,6 +175,8 @@ public sealed class StateSnapshot
     /// <summary>The tasks placed on the node, whatever their state.</summary>
     public TaskMap TasksOn(NodeId node) =>
         ByNode.GetValueOrDefault(node.Value, TaskMap.Empty);
+
+    public IEnumerable<Volume> VolumesOn(NodeId node) => VolumesByNode.GetValueOrDefault(node.Value)?.Values ?? [];
 
     /// <summary>The tasks that hold resources, and share network or volumes of that one.</summary>
     public TaskMap SharersOf(TaskId task) => Sharers.GetValueOrDefault(task.Value, TaskMap.Empty);

@@ -39,6 +39,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         var speaking = Task.CompletedTask;
         context.Outbox.Restart();
         context.Lease.Restart();
+        context.Volumes.Take(new VolumeRemovalSet()); // each session sends the pending removals again
         try
         {
             using var response = await connection.OpenAsync(
@@ -105,6 +106,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     break;
                 case AssignmentSet set:
                     Take(set);
+                    break;
+                case VolumeRemovalSet set:
+                    context.Volumes.Take(set);
                     break;
                 case StatusReceipt receipt:
                     context.Outbox.Acknowledge(receipt.Number);
@@ -221,6 +225,8 @@ internal sealed record AgentSessionContext(
     public required ManagerLease Lease { get; init; }
 
     public required Fence Fence { get; init; }
+
+    public required VolumeAgent Volumes { get; init; }
 
     /// <summary><see cref="ManagerRoster.Settings"/> is new.</summary>
     public required Action SettingsChanged { get; init; }

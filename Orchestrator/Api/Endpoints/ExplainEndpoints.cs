@@ -51,7 +51,9 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var state = State;
         var task = Lookups.Task(state, http.RouteText("id"));
         var revision = state.Revision(task.ServiceId, task.Revision);
-        var next = state.IsUnplaced(task) && revision is not null ? new Explainer(state, Now).Explain(revision) : null;
+        var next = state.IsUnplaced(task) && revision is not null
+            ? new Explainer(state, Now).Explain(revision, task)
+            : null;
         return Respond.JsonAsync(
             http,
             ExplainMapper.Write(

@@ -19,6 +19,7 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
     private readonly ImageSupply _images = new(client, time);
     private readonly SharedContainers _sources = new(client, cluster);
     private readonly NetworkJoins _joins = new(client);
+    private readonly EngineVolumes _volumes = new(client, cluster);
 
     public EngineNetworks Networks { get; } = new(client, cluster, log);
 
@@ -26,6 +27,7 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
     {
         var api = await client.NegotiateAsync(ct);
         var body = ContainerMapper.Map(task, api);
+        await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         if (!task.Shared.IsEmpty)
         {
             // Whoever waits for what it shares comes often: it may get its image now, but asks for a newer one later.
@@ -38,7 +40,9 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
         Dictionary<string, EndpointSettings> joins = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
             joins = ContainerMapper.Join(body, task.Networks, await Networks.MakeAsync(task.Networks, ct), api);
+        await _volumes.RequireAsync(task, ct);
         var id = await CreateSharingAsync(task, body, sources, ct);
+        await _volumes.ReportIgnoredOptionsAsync(task, ct);
         await _joins.JoinAsync(id, joins, ct);
         return id;
     }

@@ -14,7 +14,7 @@ namespace Orchestrator.Runtime.Docker;
 /// </summary>
 /// <param name="client">disposed with the runtime</param>
 public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimeProvider time, ILogger log)
-    : IContainerRuntime, IEngineRuntime
+    : IContainerRuntime, IEngineRuntime, IVolumeRuntime
 {
     internal const string KindName = "docker";
 
@@ -25,6 +25,9 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     private static readonly TimeSpan DescribePatience = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan ImagesPatience = TimeSpan.FromSeconds(1);
+
+    /// <summary>An engine waits 15 s for an unreachable volume plugin; the rest of a description must not.</summary>
+    private static readonly TimeSpan VolumesTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan ImagesInterval = TimeSpan.FromMinutes(5);
 
@@ -38,10 +41,13 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     private readonly ContainerCommands _commands = new(client, time);
     private readonly OwnedContainers _owned = new();
     private readonly ContainerProcesses _processes = new();
+    private readonly EngineVolumes _volumes = new(client, cluster);
     private long _hostMemory;
     private NodeDescription? _described;
     private long? _imagesRead;
     private ImmutableArray<string> _images = [];
+    private ImmutableArray<EngineVolume> _inventory = [];
+    private ImmutableArray<string> _volumeDrivers = [];
 
     public string Kind => KindName;
 
@@ -187,6 +193,11 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
         _creator.Networks.FindAsync(engineId, ct);
 
+    public Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.RemoveAsync(volume, RemoveAsync, ct);
+
+    public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
+
     public ValueTask DisposeAsync()
     {
         client.Dispose();
@@ -195,8 +206,29 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
 
     private async Task<NodeDescription> LookAsync(CancellationToken ct)
     {
+        await ReadVolumesAsync(ct);
         var description = InfoReader.Read(await InfoAsync(ct));
-        return description with { Images = await ImagesAsync(ct) };
+        return description with
+        {
+            Images = await ImagesAsync(ct),
+            Plugins = [.. description.Plugins.Union(_volumeDrivers).Order(StringComparer.Ordinal)],
+            Volumes = _inventory.IsEmpty ? null : new VolumeInventory { Volumes = _inventory },
+        };
+    }
+
+    private async Task ReadVolumesAsync(CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(VolumesTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            _inventory = await _volumes.ListAsync(either.Token);
+            _volumeDrivers = await _volumes.ListManagedDriversAsync(either.Token);
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
+        {
+            // The previous lists stay: tasks can run without them.
+        }
     }
 
     /// <summary>

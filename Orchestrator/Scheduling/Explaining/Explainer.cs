@@ -23,9 +23,10 @@ public sealed class Explainer
     }
 
     /// <summary>Of the next task of this revision.</summary>
-    public Explanation Explain(ServiceRevision revision)
+    /// <param name="task">whose volumes count; by default the revision's first waiting task</param>
+    public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
     {
-        var group = StandingOf(revision);
+        var group = StandingOf(revision, task);
         var fitting = new List<Candidate>();
         var refusing = new Dictionary<NodeFilter, List<Candidate>>();
         foreach (var candidate in _table.All)
@@ -48,14 +49,16 @@ public sealed class Explainer
                 .Select(node => new FittingNode(node.Candidate.Node, node.Score))],
             Refusals = [.. RefusalReason.MostFirst(counts)
                 .Select(count => RefusalsOf(group, count.Key, refusing[count.Key]))],
-            Reason = ordered.Count > 0 ? "" : RefusalReason.Of(group, counts).Text,
+            Reason = ordered.Count > 0 ? ""
+                : group.Data.Required.IsEmpty ? RefusalReason.Of(group, counts).Text
+                : group.Data.Refusal(group, _table).Text,
         };
     }
 
     /// <summary>Whether this node takes the next task of this revision.</summary>
-    public NodeVerdict VerdictOf(ServiceRevision revision, Node node)
+    public NodeVerdict VerdictOf(ServiceRevision revision, Node node, ServiceTask? task = null)
     {
-        var group = StandingOf(revision);
+        var group = StandingOf(revision, task);
         var candidate = _table.Find(node.Key)!;
         if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
             return RefusalOf(group, filter, candidate);
@@ -71,11 +74,21 @@ public sealed class Explainer
             || state.Revision(task.ServiceId, task.Revision) is not { } revision)
             return null;
         var without = StateStore.After(state, Transaction.Of(Change.Delete(task)), out _);
-        return without is null ? null : new Explainer(without, now).VerdictOf(revision, node);
+        return without is null ? null : new Explainer(without, now).VerdictOf(revision, node, task);
     }
 
-    private SpecialNodes StandingOf(ServiceRevision revision) =>
-        _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
+    private SpecialNodes StandingOf(ServiceRevision revision, ServiceTask? task)
+    {
+        var group = _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
+        if (revision.Spec.Template.Container.Mounts.IsEmpty)
+            return group;
+        task ??= _state.TasksOf(revision.ServiceId).Values
+            .Where(one => one.Revision == revision.Number && _state.IsUnplaced(one)).MinBy(one => one.Slot)
+            ?? new ServiceTask { Id = default, ServiceId = revision.ServiceId, Revision = revision.Number, Slot = 1 };
+        if (!revision.Spec.Mode.IsPerNode)
+            group.Data = _run.Volumes.Locate(task);
+        return group;
+    }
 
     private static int AlikeOf(SpecialNodes group, List<FittingCandidate> ordered)
     {

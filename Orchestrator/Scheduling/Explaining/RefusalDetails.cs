@@ -57,6 +57,9 @@ internal static class RefusalDetails
         $"a template of the service has a condition, and its swarmnet{VersionOf(candidate)} knows none",
         "upgrade swarmnet there, or write the template without {{if}}");
 
+    public static RefusalDetail Version(Candidate candidate, string feature) => new(
+        $"its version of swarmnet{VersionOf(candidate)} does not support {feature}", "upgrade swarmnet on the node");
+
     private static string VersionOf(Candidate candidate) =>
         candidate.Node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
 

@@ -11,7 +11,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         (WakeEvents.NodeReady, "becomes ready"), (WakeEvents.Capacity, "gets more room"),
         (WakeEvents.NodeLabels, "is labelled or described otherwise"),
         (WakeEvents.NodeContent, "gets an image or a plugin"),
-        (WakeEvents.NodeNetworks, "is ready for networks"),
+        (WakeEvents.NodeNetworks, "is ready for networks"), (WakeEvents.Volumes, "gets the volume"),
     ];
 
     /// <summary>Counts the nodes by the first filter that refused them, most first.</summary>

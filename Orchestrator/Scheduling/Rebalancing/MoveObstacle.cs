@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Sharing;
 using Orchestrator.Store;
@@ -7,8 +8,6 @@ namespace Orchestrator.Scheduling.Rebalancing;
 /// <summary>Why the tasks of a service are not to be moved now, or not at all.</summary>
 internal static class MoveObstacle
 {
-    private const string LocalVolumes = "local";
-
     /// <returns>null when they may be</returns>
     public static LeftAlone? Of(StateSnapshot state, Service service, bool withLocalData)
     {
@@ -20,11 +19,20 @@ internal static class MoveObstacle
                 Passes: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks are where those are whose network or volumes they share", Passes: false);
+        if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
+            .Any(task => IsBoundToVolume(state, task)))
+            return new(service, "its tasks stay with local volumes; allow them to move with --volume-failover",
+                Passes: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } who)
             return new(service, $"{who} keep data on their nodes, which does not follow: name the service to "
                 + "move them all the same", Passes: false);
         return Unrest(state, service) is { } why ? new(service, why, Passes: true) : null;
     }
+
+    private static bool IsBoundToVolume(StateSnapshot state, ServiceTask task) =>
+        task is { Desired: <= TaskState.Complete, NodeId: { } node }
+        && VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
+        && VolumeFailover.Of(state, task.ServiceId) == FailoverPolicy.Never;
 
     /// <returns>which tasks do; null when none does</returns>
     private static string? KeepsLocalData(StateSnapshot state, Service service)
@@ -40,7 +48,7 @@ internal static class MoveObstacle
     private static bool HasLocalData(TaskTemplate template) => template.Container.Mounts.Any(mount => mount.Type switch
     {
         MountType.Bind => true,
-        MountType.Volume => mount.Source.Length > 0 && mount.Volume?.Driver?.Name is null or "" or LocalVolumes,
+        MountType.Volume => mount.Source.Length > 0 && !VolumeDrivers.IsRemote(mount.Volume?.Driver),
         MountType.Tmpfs => false,
     });
 

@@ -1,0 +1,83 @@
+using Orchestrator.Allocation.Volumes;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Orchestration;
+
+/// <summary>Reconciles the volumes of a node with the inventory that the node reports. The keys are node ids.</summary>
+public sealed class VolumeController : IController
+{
+    public string Name => "volumes";
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        var state = change.Snapshot;
+        if (state.Volumes.IsEmpty)
+            return [];
+        if (change.Keys is not { } keys)
+            return state.VolumesByNode.Keys;
+        var changed = keys.Select(key => key.Table switch
+        {
+            Table.Nodes => key.Key,
+            Table.Volumes => state.Volumes.GetValueOrDefault(key.Key)?.NodeId.Value,
+            _ => null,
+        }).OfType<string>();
+        // Any node may turn out to have the disk of a lost one.
+        return keys.Any(key => key.Table == Table.Nodes)
+            ? changed.Concat(state.VolumesByNode.Keys.Where(id => state.Node(new(id)) is not { IsDown: false }))
+            : changed;
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var (state, draft) = (context.State, new VolumeDraft(context.State, context.Now));
+        var node = state.Node(new NodeId(key));
+        foreach (var volume in state.VolumesOn(new NodeId(key)))
+        {
+            if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
+            {
+                draft.Delete(volume);
+                draft.Put(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
+            }
+            else if (node is not null)
+                Reconcile(draft, volume, node);
+            // Copies with data that a task needs stay, so that the task waits instead of starting empty.
+            else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
+                draft.Delete(volume);
+        }
+        return new ControllerDecision(draft.Changes.Any() ? [Transaction.Of([.. draft.Changes])] : [], null);
+    }
+
+    private static void Reconcile(VolumeDraft draft, Volume volume, Node node)
+    {
+        var inventory = node.Description.Volumes;
+        var found = inventory?.Find(volume.EngineName);
+        var result = inventory?.Removals.FirstOrDefault(one => one.Removal == volume.Removal);
+        if (result is { Error.Length: 0 } || (found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive))
+            draft.Delete(volume);
+        else if (result is not null)
+            draft.Put(volume with
+            {
+                Removal = "",
+                Warning = $"volume {volume.Name} was not removed from node {volume.Hostname}: {result.Error}",
+                IsStale = volume.IsStale || draft.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
+            });
+        else if ((found?.Id == volume.Id && !volume.IsLabelled) || volume.Hostname != node.Description.Hostname)
+            draft.Put(volume with
+            {
+                IsLabelled = volume.IsLabelled || found?.Id == volume.Id, Hostname = node.Description.Hostname,
+            });
+    }
+
+    /// <summary>A task has taken another copy while the removal was pending.</summary>
+    private static bool Replaces(Volume other, Volume removed) => other.IsActive
+        && (other.NodeId == removed.NodeId || (other.IsBound && !removed.IsPerNode)
+            || other.Slots.Intersect(removed.Slots).Any());
+
+    /// <summary>A host gets a new node id when it joins again or restores a backup, and keeps its volumes.</summary>
+    private static Node? Rejoined(StateSnapshot state, VolumeDraft draft, Volume volume) =>
+        state.Nodes.Values.FirstOrDefault(node => node.IsReady && node.Description.Hostname == volume.Hostname
+            && node.Description.Volumes?.Find(volume.EngineName)?.Id == volume.Id
+            && !draft.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id
+                && (copy.EngineName == volume.EngineName || (copy.IsActive && volume.IsActive))));
+}

@@ -1,0 +1,148 @@
+using System.Net;
+using System.Text.Json;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Engine = Docker.DotNet.Models;
+
+namespace Orchestrator.Runtime.Docker;
+
+/// <summary>Lists, verifies and removes the named volumes of an engine.</summary>
+internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
+{
+    private const int AnonymousNameLength = 64;
+
+    /// <summary>Longer names are not listed; with <see cref="VolumeInventory.MaxVolumes"/> about 150 KB.</summary>
+    private const int MaxNameLength = 128;
+
+    private const int MaxIdLength = 16;
+
+    /// <summary>Deleting a large directory takes long.</summary>
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>Also makes the engine discover the volume plugins that started after it.</summary>
+    public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
+    {
+        var listed = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
+        return
+        [
+            .. (listed.Volumes ?? []).Where(volume => IsNamed(volume.Name)).Select(Read)
+                .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
+                .Take(VolumeInventory.MaxVolumes),
+        ];
+    }
+
+    /// <summary>Volume drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
+    public async Task<ImmutableArray<string>> ListManagedDriversAsync(CancellationToken ct)
+    {
+        await using var stream = await client.OpenAsync(
+            $"plugins?filters={Filters.Write(("capability", ["volumedriver"]))}", ct);
+        try
+        {
+            var plugins = await JsonSerializer.DeserializeAsync(stream, EngineJson.Default.ManagedPluginArray, ct);
+            return [.. (plugins ?? []).Where(plugin => plugin.Enabled).Select(plugin => $"Volume/{plugin.Name}")];
+        }
+        catch (Exception e) when (e is IOException or JsonException)
+        {
+            throw client.Lost(e);
+        }
+    }
+
+    /// <summary>The engine would silently create a missing volume, empty.</summary>
+    /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
+    public async Task RequireAsync(RuntimeTask task, CancellationToken ct)
+    {
+        foreach (var volume in task.RequiredVolumes)
+            if (await FindAsync(volume.EngineName, ct) is var found && !volume.Matches(found))
+                throw new RuntimeException(
+                    RuntimeFailure.NotYet,
+                    $"volume {volume.EngineName} was {(found is null ? "deleted" : "deleted and created again")} on "
+                    + $"this node: restore its data, then run swarmnet volume reset --node {task.NodeId} "
+                    + $"{volume.Name}; or start with an empty volume: swarmnet volume reset {volume.Name}");
+    }
+
+    /// <summary>Adds a notice to the task if the engine ignores the options of one of its volumes.</summary>
+    public async Task ReportIgnoredOptionsAsync(RuntimeTask task, CancellationToken ct)
+    {
+        foreach (var mount in task.Container.Mounts)
+            if (mount is { Source.Length: > 0, Volume.Driver: { } driver }
+                && VolumeDrivers.Fingerprint(driver) is var wanted and not 0
+                && await FindAsync(mount.Source, ct) is { } found && found.Fingerprint != wanted)
+                task.Notify(VolumeDrivers.OptionsIgnored(mount.Source, "on this node"));
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.RemoveVolumeAsync"/>
+    public async Task RemoveAsync(
+        VolumeReference volume, Func<string, CancellationToken, Task> removeContainer, CancellationToken ct)
+    {
+        if (!volume.Matches(await FindAsync(volume.EngineName, ct)))
+            return;
+        var query = new Engine.ContainersListParameters
+        {
+            All = true, Filters = Filters.Of(("volume", [volume.EngineName])),
+        };
+        var users = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign)
+            throw new RuntimeException(
+                RuntimeFailure.Rejected,
+                $"container {foreign.Names?.FirstOrDefault()?.TrimStart('/') ?? foreign.ID} uses it; remove it first");
+        if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
+            throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
+        foreach (var user in users)
+            await removeContainer(user.ID, ct);
+        await client.AskAsync(
+            (docker, token) => docker.Volumes.RemoveAsync(Uri.EscapeDataString(volume.EngineName), false, token),
+            RemovalTimeout, ct);
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.WatchVolumesAsync"/>
+    public async Task WatchAsync(Action changed, CancellationToken ct)
+    {
+        await using var stream = await client.OpenAsync(
+            $"events?filters={Filters.Write(("type", ["volume"]), ("event", ["create", "destroy"]))}", ct);
+        try
+        {
+            await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
+                stream, EngineJson.Default.Message, topLevelValues: true, ct))
+                if (IsNamed(message?.Actor?.ID))
+                    changed();
+        }
+        catch (Exception e) when (e is IOException or JsonException)
+        {
+            throw client.Lost(e);
+        }
+    }
+
+    private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct)
+    {
+        try
+        {
+            return Read(await client.AskAsync(
+                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct));
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    private static bool IsNamed(string? name) => name is { Length: > 0 and <= MaxNameLength }
+        && !(name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower));
+
+    private static EngineVolume Read(Engine.VolumeResponse volume)
+    {
+        var driver = new DriverConfig
+        {
+            Name = volume.Driver ?? "", Options = StringMap.Empty.AddRange(volume.Options ?? StringMap.Empty),
+        };
+        return new EngineVolume
+        {
+            Name = volume.Name,
+            Id = volume.Labels is { } labels && labels.TryGetValue(LabelNames.VolumeId, out var id)
+                && id.Length <= MaxIdLength ? id : "",
+            IsLocal = VolumeDrivers.IsLocal(driver),
+            Fingerprint = VolumeDrivers.Fingerprint(driver),
+        };
+    }
+}
+
+internal sealed record ManagedPlugin(string Name, bool Enabled);

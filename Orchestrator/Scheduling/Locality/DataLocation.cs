@@ -1,0 +1,68 @@
+using Orchestrator.Model;
+using Orchestrator.Scheduling.Explaining;
+
+namespace Orchestrator.Scheduling.Locality;
+
+/// <summary>Where the data of one task requires or prefers the task to run.</summary>
+internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, ImmutableArray<NodeId> Preferred)
+{
+    public static DataLocation Anywhere { get; } = new([], []);
+
+    /// <summary>The nodes to try.</summary>
+    public IEnumerable<NodeId> Nodes => Required.IsEmpty ? Preferred : Required[0].Nodes.Select(node => node.Id);
+
+    /// <returns>null if the node has all required volumes</returns>
+    public VolumeLocation? MissingOn(NodeId id)
+    {
+        foreach (var volume in Required)
+            if (!volume.IsOn(id) || volume.IsAmbiguous)
+                return volume;
+        return null;
+    }
+
+    /// <summary>Why no node with the required volumes takes the task, and what to do.</summary>
+    public RefusalReason Refusal(SpecialNodes group, CandidateTable table)
+    {
+        var volume = Required.FirstOrDefault(one => one.IsAmbiguous) ?? Required[0];
+        if (volume.IsAmbiguous)
+            return new($"{volume.Detail}", WakeEvents.All);
+        var orReset = $"; or start with an empty volume: swarmnet volume reset {volume.Name}";
+        var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
+        if (MissingOn(id) is { } other)
+            return new($"{volume}, but {other}: copy the data to one node, then run swarmnet volume reset --node NODE "
+                + other.Name + orReset, WakeEvents.All);
+        if (table.Find(id.Value) is not { } candidate)
+            return new($"{volume}, which was removed from the cluster: restore the data on a node, then run swarmnet "
+                + $"volume reset --node NODE {volume.Name}{orReset}", WakeEvents.All);
+        var filter = NodeFilters.All.FirstRefusal(group, candidate)!;
+        var detail = filter.Detail(group, candidate);
+        var why = candidate.Node switch
+        {
+            { IsDown: true } => "is down: bring the node back",
+            { IsReady: true, Spec.Availability: Availability.Drain } => $"is drained: {detail.Remedy}",
+            _ => $"cannot take the task ({detail.What}): {detail.Remedy}",
+        };
+        return new($"{volume}, which {why}{orReset}", volume.Nodes.Length > 1
+            ? WakeEvents.All
+            : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels);
+    }
+}
+
+/// <summary>The nodes that have a task's volume.</summary>
+internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, string Hostname)> Nodes)
+{
+    private const int MaxNamed = 5;
+
+    /// <summary>The cluster never used these copies, and cannot tell which one has the data.</summary>
+    public bool IsAmbiguous { get; init; }
+
+    public RefusalDetail Detail => new(ToString(), IsAmbiguous
+        ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Name}"
+        : $"to start with an empty volume, run swarmnet volume reset {Name}");
+
+    public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
+
+    public override string ToString() => $"volume {Name} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
+        + string.Join(", ", Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal).Take(MaxNamed))
+        + (Nodes.Length > MaxNamed ? $" and {Nodes.Length - MaxNamed} more" : "");
+}

@@ -1,0 +1,161 @@
+using Orchestrator.Allocation.Volumes;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Scheduling.Locality;
+
+/// <summary>Finds the data of tasks and binds their volumes, within one scheduling run.</summary>
+internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
+{
+    private readonly VolumeDraft _draft = new(state, now);
+    private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastRuns = [];
+
+    private VolumeSharing Sharing => field ??= new(state);
+
+    /// <summary>Nodes by the names of the local volumes in their engines.</summary>
+    private ILookup<string, Node> Reported => field ??= (
+        from node in state.Nodes.Values
+        from volume in node.Description.Volumes?.Volumes ?? []
+        where volume.IsLocal
+        select (volume.Name, Node: node)).ToLookup(one => one.Name, one => one.Node, StringComparer.Ordinal);
+
+    public DataLocation Locate(ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        if (task.OnlyNode is not null || spec.Template.Container.Mounts.IsEmpty)
+            return DataLocation.Anywhere;
+        var policy = VolumeFailover.Of(state, task.ServiceId);
+        var last = LastRunOf(task);
+        var isRebalanced = last?.Eviction is { Gentle: true, Drains: false };
+        var required = ImmutableArray.CreateBuilder<VolumeLocation>();
+        var (own, others) = (new List<NodeId>(), new List<NodeId>());
+        foreach (var mount in VolumeMounts.Of(state, task))
+        {
+            var location = LocationOf(task, mount, policy);
+            if (location.Nodes.IsEmpty
+                || (policy != FailoverPolicy.Never && (isRebalanced || location.Nodes.All(node => IsLost(node.Id)))))
+                others.AddRange(AlternativesFor(task, mount, policy));
+            else if (policy == FailoverPolicy.Always)
+                own.AddRange(location.Nodes.Select(node => node.Id));
+            else
+                required.Add(location);
+        }
+        if (own.Count == 0 && last is not null && spec.Template.Container.Mounts.Any(MayHoldUntrackedData)
+            && !IsRejectedOn(last.NodeId!.Value, task))
+            own.Add(last.NodeId!.Value);
+        return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
+
+        bool IsLost(NodeId id) => VolumeFailover.IsLost(state.Node(id)) || !PlacementFit.Allows(state.Node(id)!, spec);
+    }
+
+    /// <summary>The newest task of the same slot that has run.</summary>
+    public ServiceTask? LastRunOf(ServiceTask task)
+    {
+        if (!_lastRuns.TryGetValue(task.ServiceId, out var slots))
+            _lastRuns[task.ServiceId] = slots = VolumeMounts.LastRunOf(state, task.ServiceId);
+        return slots.GetValueOrDefault(task.Slot);
+    }
+
+    public bool HasNewVolume(ServiceTask task) => state.Level >= Formats.Volumes && LastRunOf(task) is null
+        && VolumeMounts.Of(state, task).Any(
+            mount => VolumeMounts.IsLocal(mount.Mount) && _draft.CopiesOf(mount.Name).Count == 0);
+
+    /// <returns>the rows to store together with the placement</returns>
+    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Level < Formats.Volumes
+        ? []
+        : [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()];
+
+    private Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
+    {
+        var volume = _draft.ActiveOn(mount.Name, node.Id);
+        if (volume is null && !mount.IsLocalOn(node))
+            return null;
+        if (VolumeMounts.SlotOf(state, task) is not { } slot)
+            return _draft.Put(volume ?? NewCopy(task, mount.Name, node));
+        var policy = VolumeFailover.Of(state, task.ServiceId);
+        if (LocationOf(task, mount, policy) is { Nodes.IsEmpty: false } location && !location.IsOn(node.Id))
+            volume = (volume ?? FailoverCopy(task, mount.Name, node)) with
+            {
+                Warning = $"task {slot}.{task.Id} fails over to node {node.Description.Hostname} without its data: "
+                    + location,
+            };
+        volume ??= NewCopy(task, mount.Name, node);
+        if (_draft.OfSlot(mount.Name, slot) is not null)
+            return _draft.Put(volume);
+        var binds = !IsPerNode(task, mount, policy)
+            && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || copy is { IsActive: true, Slots: [_, ..] });
+        return _draft.Put(volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds });
+    }
+
+    /// <summary>After a reset the task must start empty, so it avoids the names of old copies on the node.</summary>
+    private Volume NewCopy(ServiceTask task, string name, Node node)
+    {
+        var (copies, volume) = (_draft.CopiesOf(name), _draft.New(name, node, task.Key) with { IsPerNode = true });
+        var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
+            || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
+        return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
+    }
+
+    /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
+    private Volume FailoverCopy(ServiceTask task, string name, Node node) =>
+        _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id && copy.Removal.Length == 0)
+            .MaxBy(copy => copy.Meta.CreatedAt) is { } stale
+            ? stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [] }
+            : NewCopy(task, name, node);
+
+    /// <returns>no nodes if the task may create a new copy</returns>
+    private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
+        // While an older manager prevents storing volumes, the task history is all there is.
+        if (state.Level < Formats.Volumes)
+            return On(VolumeMounts.IsLocal(mount.Mount) && LastRunOf(task) is { } last
+                && state.Node(last.NodeId!.Value) is { } node ? [node] : []);
+        if (_draft.OfSlot(mount.Name, state.NameOf(task)) is { } own)
+            return Of([own]);
+        var copies = _draft.CopiesOf(mount.Name);
+        if (copies.FirstOrDefault(copy => copy.IsBound) is { } bound
+            && (policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount)))
+            return Of([bound]);
+        if (IsPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
+            return Of([]);
+        if (copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty))
+            return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
+                && !IsSharedByReplicas(task, mount)));
+        // Created by hand, by Swarm mode or by an earlier version; not by a global service of this cluster.
+        var found = On(Reported[mount.Name].Where(one => PlacementFit.Allows(one, state.SpecOf(task))
+            && one.Description.Volumes!.Find(mount.Name)!.Id != _draft.ActiveOn(mount.Name, one.Id)?.Id));
+        return found with { IsAmbiguous = found.Nodes.Length > 1 && policy == FailoverPolicy.Never };
+
+        VolumeLocation Of(IEnumerable<Volume> rows) =>
+            new(mount.Name, [.. rows.Select(row => (row.NodeId, row.Hostname))]);
+
+        VolumeLocation On(IEnumerable<Node> nodes) =>
+            new(mount.Name, [.. nodes.Select(one => (one.Id, one.Description.Hostname))]);
+    }
+
+    /// <summary>For a task without a copy of its own: where other users of the name are, or can be.</summary>
+    private IEnumerable<NodeId> AlternativesFor(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
+        if (!VolumeMounts.IsLocal(mount.Mount) || IsPerNode(task, mount, policy))
+            return [];
+        var active = _draft.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
+        return active.Length == 0 ? Sharing.NodesFor(mount.Name, _draft)
+            : IsSharedByReplicas(task, mount) ? []
+            : active;
+    }
+
+    private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
+        IsSharedByReplicas(task, mount) && (policy != FailoverPolicy.Never || !Sharing.HasSingleUser(mount.Name));
+
+    /// <summary>By the current replica count, which the task's revision may not have.</summary>
+    private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
+        VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    private static bool MayHoldUntrackedData(Mount mount) =>
+        mount is { ReadOnly: false, Source.Length: > 0 } && !VolumeMounts.IsLocal(mount);
+
+    /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
+    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= SpecialNodes.ManyFailures
+        && state.Task(task.Restart.Replaces) is { Status.State: TaskState.Rejected } previous
+        && previous.NodeId == node && previous.Revision == task.Revision;
+}
