@@ -139,7 +139,7 @@ internal sealed class SchedulingStory
         {
             var spec = settings.Aggregate(plain, StorySettings.Apply);
             SpecValidator.Check(spec);
-            _output.Append(string.Concat((SpecWarnings.Of(spec) ?? ["accepted"]).Select(line => $"  {line}\n")));
+            _output.Append(string.Concat((SpecWarnings.Of(spec, StateSnapshot.Empty) ?? ["accepted"]).Select(line => $"  {line}\n")));
         }
         catch (ApiException e)
         {

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Endpoints;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Lookup;
+using Orchestrator.Api.Volumes;
 
 namespace Orchestrator.Api;
 
@@ -41,6 +42,7 @@ public static class ApiApplication
         new TaskFileEndpoints(context, FileKind.Config).Map(app);
         new FileVersionEndpoints(context, FileKind.Secret).Map(app);
         new FileVersionEndpoints(context, FileKind.Config).Map(app);
+        new VolumeEndpoints(context).Map(app);
         new ExplainEndpoints(context).Map(app);
         new RevisionEndpoints(context).Map(app);
         new LogEndpoints(context).Map(app);

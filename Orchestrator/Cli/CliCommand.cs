@@ -69,6 +69,7 @@ internal enum ArgumentKind
     Config,
     Stack,
     Hook,
+    Volume,
     JoinRole,
     Shell,
 }

@@ -119,7 +119,10 @@ public sealed class Scheduler
                 to = EndOf(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
                 var first = tasks[from];
                 var request = new SchedulingRequest(first.ServiceId, first.Revision, state.SpecOf(first), state);
-                groups.Add(new TaskGroup(request, first.Meta.CreatedAt.UtcTicks, from, to)
+                // An update's new task gets what its old task frees, before others of the same priority.
+                var isUpdate = first.Restart is { } restart && state.Task(restart.Replaces) is { NodeId: not null } old
+                    && old.Revision != first.Revision;
+                groups.Add(new TaskGroup(request, isUpdate ? 0 : first.Meta.CreatedAt.UtcTicks, from, to)
                 {
                     Priority = Priority.Of(state, first),
                 });

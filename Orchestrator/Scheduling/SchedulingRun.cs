@@ -123,8 +123,7 @@ internal sealed class SchedulingRun(
         Volumes.LastRunOf(task) is { Eviction: null } last && last.NodeId == node.Node.Id
         && (node.Node.Status.State == NodeState.Unknown
             || (last.Status.State.HoldsResources() && NodeFilters.Fixed.PassAll(group, node)
-                && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst
-                && PlacementFit.HasRoomInsteadOf(state, last, task)));
+                && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst));
 
     private bool WaitsForStack(ServiceSpec spec)
     {

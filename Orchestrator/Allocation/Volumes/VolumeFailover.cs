@@ -27,6 +27,11 @@ internal static class VolumeFailover
             _ => FailoverPolicy.Never,
         };
 
+    /// <summary>The task's volumes allow its replacement on no other node.</summary>
+    public static bool IsPinned(StateSnapshot state, ServiceTask task) => task.NodeId is { } node
+        && VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
+        && Of(state, task.ServiceId) == FailoverPolicy.Never;
+
     public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes
         || state.Cluster?.Spec.Labels.GetValueOrDefault(LabelNames.VolumeFailover) == "true";
 

@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
+using Orchestrator.Primitives;
 using Orchestrator.Store;
 
 namespace Orchestrator.Allocation.Volumes;

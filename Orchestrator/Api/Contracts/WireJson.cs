@@ -70,6 +70,8 @@ namespace Orchestrator.Api.Contracts;
 [JsonSerializable(typeof(PageSessionDto))]
 [JsonSerializable(typeof(CommandRequestDto))]
 [JsonSerializable(typeof(CommandOutputDto))]
+[JsonSerializable(typeof(ClusterVolumeDto))]
+[JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]
 [JsonSerializable(typeof(HookDto))]
 [JsonSerializable(typeof(IReadOnlyList<HookDto>))]
 [JsonSerializable(typeof(HookSpecDto))]

@@ -75,6 +75,6 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var plan = ServiceWrites.Plan(manager, spec);
         await Respond.JsonAsync(
-            http, ExplainMapper.Write(plan, SpecWarnings.Of(spec)), WireJson.Default.PlacementPlanDto);
+            http, ExplainMapper.Write(plan, SpecWarnings.Of(spec, State)), WireJson.Default.PlacementPlanDto);
     }
 }

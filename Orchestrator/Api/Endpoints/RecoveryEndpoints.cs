@@ -8,6 +8,7 @@ using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Mapping;
 using Orchestrator.Api.Validation;
+using Orchestrator.Api.Volumes;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
@@ -33,6 +34,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var examined = facts.Networks is null ? null : facts.Node.NodeId;
         var ofCluster = context.Manager?.Store.Current is { } state
             ? SilenceDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
+                .Concat(VolumeDiagnosis.Of(state))
             : [];
         IReadOnlyList<FindingDto> findings = [.. Diagnosis.Of(facts).Concat(ofCluster).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);

@@ -43,7 +43,8 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
         await Respond.JsonAsync(
-            http, RevisionMapper.Write(state, old, next, SpecWarnings.Of(spec)), WireJson.Default.ServiceChangeDto);
+            http, RevisionMapper.Write(state, old, next, SpecWarnings.Of(spec, manager.Store.Current)),
+            WireJson.Default.ServiceChangeDto);
     }
 
     private async Task RollBackAsync(HttpContext http)

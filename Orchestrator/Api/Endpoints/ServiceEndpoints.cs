@@ -53,9 +53,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var manager = context.RequireManager();
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
+        var before = manager.Store.Current;
         var id = await ServiceWrites.CreateAsync(manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
-            new ServiceCreateResponseDto { Id = id.Value, Warnings = SpecWarnings.Of(spec) },
+            new ServiceCreateResponseDto { Id = id.Value, Warnings = SpecWarnings.Of(spec, before) },
             WireJson.Default.ServiceCreateResponseDto);
     }
 
@@ -75,8 +76,9 @@ internal sealed class ServiceEndpoints(ApiContext context)
         {
             KeptDetails.Keep(body, Lookups.Service(manager.Store.Current, target.Name).Spec);
             var spec = ServiceSpecMapper.Read(body);
+            var before = manager.Store.Current;
             await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http), http.RequestAborted);
-            answer.Warnings = SpecWarnings.Of(spec);
+            answer.Warnings = SpecWarnings.Of(spec, before);
         }
         await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
     }

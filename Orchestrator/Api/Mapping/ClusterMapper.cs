@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Allocation;
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
@@ -54,7 +55,8 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read)) is { } problem
+        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? VolumeFailover.ProblemOf(labels))
+            is { } problem
             ? throw ApiException.Bad(problem)
             : read;
     }

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
@@ -37,6 +38,7 @@ internal static class SpecValidator
         AttachmentValidator.Check(spec.Template.Networks);
         if ((Priority.ProblemOf(spec.Labels) ?? Strategies.ProblemOf(spec.Labels) ?? Balancing.ProblemOf(spec)
             ?? Pulling.ProblemOf(spec) ?? UpdateDeadline.ProblemOf(spec) ?? UpdateCanary.ProblemOf(spec)
+            ?? VolumeFailover.ProblemOf(spec.Labels)
             ?? JobPolicy.ProblemOf(spec) ?? StartOrder.ProblemOf(spec) ?? Draining.ProblemOf(spec)
             ?? NotReadyTasks.ProblemOf(spec)
             ?? Rescheduling.ProblemOf(spec) ?? Probing.ProblemOf(spec) ?? Exclusiveness.ProblemOf(spec)) is { } problem)

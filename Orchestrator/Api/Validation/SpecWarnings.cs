@@ -1,3 +1,4 @@
+using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Scheduling.Explaining;
@@ -15,7 +16,8 @@ internal static class SpecWarnings
     ];
 
     /// <summary>Null when everything takes effect.</summary>
-    public static IReadOnlyList<string>? Of(ServiceSpec spec)
+    /// <param name="state">before the spec is stored</param>
+    public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
     {
         var warnings = OfClassicSwarm.Where(old => Carries(spec, old.Entry, old.Label))
             .Select(old => $"without effect: {old.Entry} of classic Swarm; {old.Instead}").ToList();
@@ -25,6 +27,7 @@ internal static class SpecWarnings
         warnings.AddRange(spec.Template.Container.Mounts
             .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
             .Select(mount => $"mount {mount.Target}: engines refuse it, as the target is not an absolute path"));
+        warnings.AddRange(VolumeWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;
     }
 

@@ -3,6 +3,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Mapping;
 using Orchestrator.Api.Validation;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Security;
 using Orchestrator.Store;
 
@@ -23,6 +24,8 @@ internal static class ClusterWrites
             Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
         };
         Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
+        if (next.Spec.Labels.ContainsKey(LabelNames.VolumeFailover))
+            ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
         var applied = await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct);
         if (!applied.Accepted)
             throw ApiException.OutOfSequence();

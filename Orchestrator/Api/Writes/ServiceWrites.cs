@@ -62,6 +62,13 @@ internal static class ServiceWrites
         if (spec.Labels.ContainsKey(LabelNames.DependsOn))
             ClusterLevel.Require(
                 manager, Formats.Lifecycle, $"services that start after others (label {LabelNames.DependsOn})");
+        if (spec.Labels.Keys.FirstOrDefault(label => Probing.IsLabel(label)
+            || (label == LabelNames.Exclusive && Exclusiveness.IsIn(spec.Labels))
+            || label is LabelNames.UpdateCanary or LabelNames.UpdateDeadline or LabelNames.MaxUnavailable
+                or LabelNames.Reschedule) is { } lifecycle)
+            ClusterLevel.Require(manager, Formats.Lifecycle, $"services with label {lifecycle}");
+        if (spec.Labels.ContainsKey(LabelNames.VolumeFailover))
+            ClusterLevel.Require(manager, Formats.Volumes, $"services with label {LabelNames.VolumeFailover}");
         if (spec.MatchesEitherDay)
             ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
         if (spec.Template.Container.NoNewPrivileges)

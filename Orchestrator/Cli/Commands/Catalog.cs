@@ -1,4 +1,5 @@
 using Orchestrator.Cli.Commands.Stacks;
+using Orchestrator.Cli.Commands.Volumes;
 
 namespace Orchestrator.Cli.Commands;
 
@@ -53,6 +54,16 @@ internal static class Catalog
                     new("inspect", "Show everything about networks") { Build = NetworkInspect.Build },
                     new("rm", "Remove networks") { Aliases = ["remove"], Build = NetworkRemove.Build },
                     new("prune", "Remove all networks that nobody uses") { Build = NetworkPrune.Build },
+                ],
+            },
+            new("volume", "Manage the local volumes of services")
+            {
+                Children =
+                [
+                    new("ls", "List volumes and their nodes") { Aliases = ["list"], Build = VolumeListing.BuildList },
+                    new("inspect", "Show the details of volumes") { Build = VolumeListing.BuildInspect },
+                    new("reset", "Start on an empty volume or another copy") { Build = VolumeChanges.BuildReset },
+                    new("rm", "Delete volumes") { Aliases = ["remove"], Build = VolumeChanges.BuildRemove },
                 ],
             },
             new("stack", "Manage what Compose files describe")

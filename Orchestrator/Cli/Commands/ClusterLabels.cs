@@ -34,6 +34,8 @@ internal static class ClusterLabels
         Flag.Text(Down, "Silence after which a node counts as lost (default: three heartbeats)", "duration"),
         Flag.Text(Reschedule, "When the tasks of a lost node run elsewhere, unless their service says it (default 0s)",
             "never|duration"),
+        Flag.Switch(PlacementFlags.VolumeFailover, "Let tasks start without their local volumes when a node is down or "
+            + "drained (default false; true in upgraded clusters)"),
     ];
 
     /// <returns>whether there was anything to set</returns>
@@ -51,6 +53,7 @@ internal static class ClusterLabels
                 spec.Labels = KeyValues.With(
                     spec.Labels, $"{label}={(flag == Reschedule && time == "never" ? time
                         : DurationSyntax.Format(run.Read(flag, time, DurationSyntax.ParseNanoseconds)))}");
+        spec.Labels = PlacementFlags.WithVolumeFailover(run, spec.Labels);
         return !ReferenceEquals(before, spec.Labels);
     }
 

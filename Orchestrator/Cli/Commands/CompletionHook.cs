@@ -1,4 +1,5 @@
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Completion;
 
 namespace Orchestrator.Cli.Commands;
@@ -45,6 +46,8 @@ internal static class CompletionHook
         if (kind == ArgumentKind.Hook)
             return (await api.GetAsync("/hooks", wire => wire.IReadOnlyListHookDto, ct))
                 .Select(hook => hook.Spec.Name ?? hook.Id).ToList();
+        if (kind == ArgumentKind.Volume)
+            return (await VolumeCalls.ListAsync(api, null, ct)).Select(volume => volume.Name).ToList();
         if (kind == ArgumentKind.Node)
             return (await api.GetAsync("/nodes", wire => wire.IReadOnlyListNodeDto, ct)).Select(NameSearch.NameOf)
                 .ToList();

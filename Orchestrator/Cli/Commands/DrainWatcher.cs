@@ -48,6 +48,8 @@ internal static class DrainWatcher
             return "is told to stop";
         if (task.Task.JobIteration is not null)
             return "may finish its work until the deadline";
+        if (task.Task.Slot is not > 0)
+            return "stays until the node's other tasks have stopped";
         var successor = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
             && !Ended.Contains(row.Task.DesiredState ?? ""));
         return successor?.Task.Status switch

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Primitives;
 
@@ -111,6 +112,7 @@ internal static class NameSearch
         "networks" => (await NetworksAsync(run, null, ct)).Select(network => network.Name),
         "secrets" or "configs" =>
             (await TaskFilesAsync(run, collection, null, ct)).Select(file => file.Spec.Name ?? file.Id),
+        "volumes" => (await VolumeCalls.ListAsync(run.Api, null, ct)).Select(volume => volume.Name),
         "hooks" => (await HooksAsync(run, ct)).Select(hook => hook.Spec.Name ?? hook.Id),
         _ => (await NodesAsync(run, null, ct)).Select(NameOf),
     };

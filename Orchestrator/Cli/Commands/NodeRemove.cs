@@ -1,4 +1,5 @@
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Volumes;
 
 namespace Orchestrator.Cli.Commands;
 
@@ -17,8 +18,10 @@ internal static class NodeRemove
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
     {
+        var warnings = await VolumeCalls.WarningsAsync(run.Api, name, "the host joins again", ct);
         await NameSearch.WithHintAsync(run, "nodes", name, path => run.Api.DeleteAsync(
             ApiQuery.With(path, ("force", run.IsOn("--force") ? "1" : null)), ct), ct);
+        run.Error.Write(warnings);
         run.Out.WriteLine(name);
     });
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Specs;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Words;
@@ -47,7 +48,11 @@ internal static class NodeUpdate
         if (deadline is { } time)
             node.Spec.Labels = KeyValues.With(
                 node.Spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
+        var warnings = availability == Drain
+            ? await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct)
+            : "";
         await NodeUpdateCalls.UpdateAsync(run, node, force: false, ct);
+        run.Error.Write(warnings);
         run.Out.WriteLine(run.Arguments[0]);
         return run.IsOn("--wait") ? await DrainWatcher.WaitAsync(run, node.Id, ct) : ExitCode.Ok;
     }

@@ -10,6 +10,8 @@ namespace Orchestrator.Cli.Specs;
 /// <summary>Resources, where tasks go, logs, and how many.</summary>
 internal static class PlacementFlags
 {
+    public const string VolumeFailover = "--volume-failover";
+
     private const int HighestPriority = 1000;
 
     public static readonly string[] Strategies = ["spread", "binpack", "random"];
@@ -38,6 +40,7 @@ internal static class PlacementFlags
         Flag.Text("--reschedule", "When its node does not answer: never, or a time to wait before it runs elsewhere "
             + "(default 0s)", "never|duration"),
         Flag.Switch("--exclusive", "Never two tasks of a slot at once, even when a node is cut off"),
+        Flag.Switch(VolumeFailover, "Let tasks start without their local volumes instead of waiting (for caches)"),
         Flag.List("--depends-on", "Start after this service: db, db:healthy or migrate:completed", "service"),
         Flag.Text("--network-from", "Run beside a task of this service, and share its network", "service"),
         Flag.Text("--log-driver", "Log driver of the containers"),
@@ -46,6 +49,12 @@ internal static class PlacementFlags
         Flag.Switch("--publish-not-ready", "List tasks in DNS (tasks.NAME, dnsrr) before they are ready"),
         Flag.Text("--balance", "source: a client stays at its task (default roundrobin)", "roundrobin|source"),
     ];
+
+    /// <param name="labels">of a service or of the cluster</param>
+    public static IReadOnlyDictionary<string, string>? WithVolumeFailover(
+        Invocation run, IReadOnlyDictionary<string, string>? labels) => run.Has(VolumeFailover)
+        ? KeyValues.With(labels, $"{LabelNames.VolumeFailover}={(run.IsOn(VolumeFailover) ? "true" : "false")}")
+        : labels;
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
     {
@@ -74,6 +83,7 @@ internal static class PlacementFlags
         if (run.Has("--exclusive"))
             spec.Labels = KeyValues.With(
                 spec.Labels, $"{LabelNames.Exclusive}={(run.IsOn("--exclusive") ? "true" : "false")}");
+        spec.Labels = WithVolumeFailover(run, spec.Labels);
         if (run.Has("--depends-on"))
             spec.Labels = string.Join(',', run.List("--depends-on")) is { Length: > 0 } others
                 ? KeyValues.With(spec.Labels, $"{LabelNames.DependsOn}={others}")

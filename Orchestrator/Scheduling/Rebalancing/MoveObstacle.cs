@@ -20,7 +20,7 @@ internal static class MoveObstacle
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks are where those are whose network or volumes they share", Passes: false);
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
-            .Any(task => IsBoundToVolume(state, task)))
+            .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
             return new(service, "its tasks stay with local volumes; allow them to move with --volume-failover",
                 Passes: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } who)
@@ -28,11 +28,6 @@ internal static class MoveObstacle
                 + "move them all the same", Passes: false);
         return Unrest(state, service) is { } why ? new(service, why, Passes: true) : null;
     }
-
-    private static bool IsBoundToVolume(StateSnapshot state, ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, NodeId: { } node }
-        && VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
-        && VolumeFailover.Of(state, task.ServiceId) == FailoverPolicy.Never;
 
     /// <returns>which tasks do; null when none does</returns>
     private static string? KeepsLocalData(StateSnapshot state, Service service)

@@ -1,0 +1,41 @@
+using Orchestrator.Allocation.Volumes;
+using Orchestrator.Api.Doctor;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Volumes;
+
+/// <summary>The volume checks of <c>doctor</c>. Pure.</summary>
+internal static class VolumeDiagnosis
+{
+    private const string Check = "volumes";
+    private const int MaxFindings = 20;
+
+    public static IEnumerable<Finding> Of(StateSnapshot state) => All(state).Take(MaxFindings);
+
+    private static IEnumerable<Finding> All(StateSnapshot state)
+    {
+        if (VolumeFailover.IsClusterDefault(state))
+            yield return new(Severity.Warn, Check, "volume failover is enabled, as in clusters of earlier versions",
+                "when a node is down or drained, its tasks start on other nodes with empty or stale local volumes",
+                (state.Level < Formats.Volumes ? "upgrade all managers, then run " : "")
+                + "swarmnet update --volume-failover=false");
+        var view = new VolumeView(state);
+        foreach (var volume in state.Volumes.Values.Where(volume => view.UsersOf(volume).Any()))
+        {
+            var (node, copy) = (state.Node(volume.NodeId), view.Describe(volume));
+            var orReset = $"or start with an empty volume: swarmnet volume reset {volume.Name}";
+            if (view.IsMissing(volume))
+                yield return new(Severity.Error, Check, $"volume {volume.Name} is missing on node {copy.Node}",
+                    $"task {copy.UsedBy[0]} does not start without it",
+                    $"restore it and run swarmnet volume reset --node {copy.Node} {volume.Name}, {orReset}");
+            else if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty)
+                yield return new(
+                    Severity.Warn, Check, $"volume {volume.Name} is on node {copy.Node}, which is {copy.NodeState}",
+                    $"task {copy.UsedBy[0]} waits for it", $"make the node available again, {orReset}");
+            else if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
+                yield return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {volume.Name}",
+                    "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
+        }
+    }
+}

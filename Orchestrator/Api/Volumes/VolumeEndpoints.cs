@@ -1,0 +1,65 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Lookup;
+using Orchestrator.Api.Validation;
+using Orchestrator.Api.Writes;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Volumes;
+
+/// <summary>The cluster's local volumes. Docker's <c>/volumes</c> describes one engine, not a cluster.</summary>
+internal sealed class VolumeEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/swarmnet/v1/volumes", ListAsync);
+        routes.MapGet("/swarmnet/v1/volumes/{name}", InspectAsync);
+        routes.MapDelete("/swarmnet/v1/volumes/{name}",
+            http => WriteAsync(http, (writes, node) => writes.Remove(node, http.Flag("stale"))));
+        routes.MapPost("/swarmnet/v1/volumes/{name}/reset",
+            http => WriteAsync(http, (writes, node) => node is null ? writes.Reset() : writes.ResetTo(node)));
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = RequireManager().Store.Current;
+        var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
+        IReadOnlyList<ClusterVolumeDto> list = [.. new VolumeView(state).Describe(volumes)];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListClusterVolumeDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var (state, name) = (RequireManager().Store.Current, http.RouteText("name"));
+        var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
+            .FirstOrDefault() ?? throw VolumeView.NotFound(name);
+        return Respond.JsonAsync(http, volume, WireJson.Default.ClusterVolumeDto);
+    }
+
+    private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)
+    {
+        var manager = RequireManager();
+        await manager.UntilAcceptedAsync(
+            state => decide(
+                new VolumeWrites(state, http.RouteText("name"), manager.Ids.Next(), manager.Time.GetUtcNow()),
+                NodeOf(http, state)),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private ManagerContext RequireManager()
+    {
+        var manager = context.RequireManager();
+        ClusterLevel.Require(manager, Formats.Volumes, "volume commands");
+        return manager;
+    }
+
+    /// <summary>An empty value is refused: from an unset shell variable it would select all nodes.</summary>
+    private static Node? NodeOf(HttpContext http, StateSnapshot state) => !http.Request.Query.ContainsKey("node") ? null
+        : http.Argument("node") is { Length: > 0 } node ? Lookups.Node(state, node)
+        : throw ApiException.Bad("node is empty: give the name or id of a node");
+}

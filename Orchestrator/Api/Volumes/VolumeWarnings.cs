@@ -1,0 +1,55 @@
+using Orchestrator.Allocation.Volumes;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Volumes;
+
+/// <summary>Warns about mounts that will not do what a spec suggests. Pure.</summary>
+internal static class VolumeWarnings
+{
+    /// <param name="state">without the spec</param>
+    public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
+    {
+        if (spec.Template.Container.Mounts.IsEmpty)
+            yield break;
+        var old = state.ServiceNamed(spec.Name);
+        foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(one => one.Name))
+        {
+            var previous = old?.Spec.Template.Container.Mounts.FirstOrDefault(
+                other => other.Type == MountType.Volume && other.Source == mount.Source);
+            if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
+                yield return VolumeDrivers.OptionsIgnored(name, where);
+            if (VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
+                && VolumeMounts.IsSharedByReplicas(spec, mount)
+                && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous))
+                && spec.Labels.GetValueOrDefault(LabelNames.VolumeFailover) != "true")
+                yield return SharedByReplicas(state, name);
+        }
+    }
+
+    private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
+    {
+        var wanted = VolumeDrivers.Fingerprint(mount.Volume?.Driver);
+        var isChanged = previous is not null && VolumeDrivers.Fingerprint(previous.Volume?.Driver) != wanted;
+        if (wanted == 0 && !isChanged)
+            return null; // a mount without options accepts the volume as it is
+        var hosts = state.Nodes.Values.Select(node => node.Description)
+            .Where(node => node.Volumes?.Find(name) is not null).ToArray();
+        if (hosts.Length == 0)
+            return isChanged ? "on the nodes where it exists" : null;
+        return hosts.Where(node => node.Volumes!.Find(name)!.Fingerprint != wanted).ToArray() switch
+        {
+            [] => null,
+            [var one] => $"on node {one.Hostname}",
+            var many => $"on {many.Length} nodes",
+        };
+    }
+
+    private static string SharedByReplicas(StateSnapshot state, string name) =>
+        (state.Volumes.StartingWith($"{name}/").FirstOrDefault(row => row.Value.IsBound).Value is { } bound
+            && !VolumeFailover.IsClusterDefault(state)
+                ? $"volume {name} is on node {bound.Hostname}: all replicas run there and write to the same files"
+                : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies")
+        + $". For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
+}

@@ -1,0 +1,104 @@
+using Orchestrator.Allocation.Volumes;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Volumes;
+
+/// <summary>Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; one instance a decision.</summary>
+/// <param name="requestId">unique</param>
+internal sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
+{
+    private readonly VolumeView _view = new(state);
+    private readonly VolumeDraft _draft = new(state, now);
+
+    /// <summary>Requests the deletion of the data. A row goes when its node has confirmed the deletion.</summary>
+    /// <param name="node">null: on all nodes</param>
+    public IEnumerable<Change> Remove(Node? node, bool onlyStale)
+    {
+        var copies = _draft.CopiesOf(name)
+            .Where(copy => (node is null || copy.NodeId == node.Id) && (copy.IsStale || !onlyStale)).ToArray();
+        if (copies.Length == 0)
+            throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
+                $"volume {name} has no such copy: see swarmnet volume ls");
+        RequireNone(copies.SelectMany(_view.UsersOf));
+        foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
+            if (state.Node(copy.NodeId) is not { } host)
+                _draft.Delete(copy);
+            else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+                _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
+            else
+                throw ApiException.Conflict($"volume {name} is on node {copy.Hostname}, which cannot remove volumes: "
+                    + "it needs this version of swarmnet and the Docker runtime");
+        return _draft.Changes;
+    }
+
+    /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
+    public IEnumerable<Change> Reset()
+    {
+        if (_draft.CopiesOf(name).Count == 0)
+            throw VolumeView.NotFound(name);
+        var replaced = Replaceable();
+        Release(replaced);
+        return [.. _draft.Changes, .. Evictions(replaced)];
+    }
+
+    /// <summary>The next task starts on the copy that exists on this node. No data is deleted.</summary>
+    public IEnumerable<Change> ResetTo(Node node)
+    {
+        // An older agent reports no inventory, so the user's word has to do.
+        bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
+            ? node.Description.RunsImages
+            : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
+        var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+            .Append(_draft.New(name, node, requestId) with { IsStale = true }).Where(copy => Exists(copy.EngineName))
+            .OrderBy(copy => !copy.IsActive).ThenBy(copy => copy.EngineName != name).FirstOrDefault();
+        if (target is not { Removal.Length: 0 })
+            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {name}: create it there "
+                + "with docker volume create, and copy the data into it first");
+        var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
+        var replaced = (isBound ? active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty)
+                : target.IsActive ? [] : Replaceable())
+            .Union(active.Where(copy => copy.NodeId == node.Id)).Where(copy => copy.Key != target.Key).ToArray();
+        Release(replaced);
+        _draft.Put(target with
+        {
+            IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, Warning = "",
+            Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
+        });
+        return [.. _draft.Changes, .. Evictions(_view.IsMissing(target) ? [.. replaced, target] : replaced)];
+    }
+
+    /// <summary>If some copies are unavailable, the healthy ones of other replicas stay.</summary>
+    private Volume[] Replaceable()
+    {
+        var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var unavailable = active.Where(copy => VolumeFailover.IsLost(state.Node(copy.NodeId)) || _view.IsMissing(copy))
+            .ToArray();
+        return unavailable.Length == 0
+            ? active
+            : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_view.UsersOf(copy).Any()))];
+    }
+
+    private void Release(Volume[] copies)
+    {
+        RequireNone(copies.SelectMany(_view.UsersOf).Where(task =>
+            task.Status.State is TaskState.Starting or TaskState.Running
+            && state.Node(task.NodeId!.Value) is { IsDown: false }));
+        foreach (var copy in copies)
+            _draft.Put(copy with { IsStale = true, Slots = [] });
+    }
+
+    /// <summary>Tasks that were placed for these copies must not continue, even if their node returns.</summary>
+    private IEnumerable<Change> Evictions(Volume[] copies) => copies.SelectMany(_view.UsersOf)
+        .Where(task => task.Status.State.HoldsResources())
+        .Select(task => Change.Update(task.Evicted(new Eviction { Reason = $"volume {name} was reset", At = now })));
+
+    private void RequireNone(IEnumerable<ServiceTask> users)
+    {
+        if (_view.NamesOf(users) is [var first, .. var others])
+            throw ApiException.Conflict($"volume {name} is in use by task {first}"
+                + (others.Length > 0 ? $" and {others.Length} more" : "")
+                + ": remove the service or scale it to 0 first");
+    }
+}

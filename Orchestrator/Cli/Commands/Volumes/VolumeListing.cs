@@ -1,0 +1,72 @@
+using System.Text.Json;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Rendering;
+
+namespace Orchestrator.Cli.Commands.Volumes;
+
+/// <summary><c>volume ls</c> and <c>volume inspect</c>.</summary>
+internal static class VolumeListing
+{
+    private static readonly string[] Shown = ["Name", "Node", "NodeState", "State", "UsedBy"];
+
+    public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
+    {
+        Examples = ["swarmnet volume ls", "swarmnet volume ls --node node2"],
+        Flags = [Flag.Text("--node", "List only the volumes on this node", "node"), Flag.Format(), Flag.Quiet()],
+    };
+
+    public static CliCommand BuildInspect() => new(
+        "volume inspect", "Show the details of volumes.", (run, ct) => InspectRun.ShowAsync(
+            run,
+            name => NameSearch.WithHintAsync(
+                run, "volumes", name, _ => run.Api.GetJsonAsync(VolumeCalls.PathOf(name), ct), ct),
+            TemplateSchema.Of(WireJson.Default.ClusterVolumeDto),
+            json => Write(run, json.Deserialize(WireJson.Default.ClusterVolumeDto)!)))
+    {
+        Examples = ["swarmnet volume inspect --pretty shop_data"],
+        Names = ArgumentKind.Volume,
+        Flags = InspectRun.Flags("{{.Node}}"),
+    };
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var volumes = (await VolumeCalls.ListAsync(run.Api, run.Text("--node"), ct))
+            .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
+        if (run.IsOn("--quiet"))
+            volumes.ForEach(volume => run.Out.WriteLine(volume.Name));
+        else
+            new ListView<Row>(Columns(run.Now), Shown).Write(
+                run.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume.Name, copy))],
+                run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<Row>[] Columns(DateTimeOffset now) =>
+    [
+        new("Name", "NAME", row => row.Name),
+        new("Node", "NODE", row => row.Copy.Node),
+        new("NodeState", "NODE STATE", row => row.Copy.NodeState),
+        new("State", "STATE", row => row.Copy.State),
+        new("UsedBy", "USED BY", row => string.Join(", ", row.Copy.UsedBy)),
+        new("EngineName", "DOCKER VOLUME", row => row.Copy.EngineName),
+        new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now)),
+    ];
+
+    private static void Write(Invocation run, ClusterVolumeDto volume)
+    {
+        var text = new PrettyText(run.Out);
+        text.Line("Name", volume.Name);
+        foreach (var copy in volume.Copies)
+        {
+            text.Line("Node", $"{copy.Node} ({copy.NodeState})");
+            text.Line("State", copy.State, depth: 1);
+            text.Line("Docker volume", copy.EngineName, depth: 1);
+            text.List("Data of", copy.Slots, depth: 1);
+            text.List("Used by", copy.UsedBy, depth: 1);
+            text.Line("Created", Ages.Ago(copy.CreatedAt, run.Now), depth: 1);
+            text.Line("Warning", copy.Warning, depth: 1);
+        }
+    }
+
+    private sealed record Row(string Name, VolumeCopyDto Copy);
+}
