@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
@@ -44,8 +45,12 @@ internal static class Goal
     }
 
     private static bool HasNoRoom(StateSnapshot state, ServiceTask task) => task is { NodeId: null, Status.State: TaskState.Pending }
-        && state.Nodes.Values.Where(node => node.TakesTasks && (task.OnlyNode ?? node.Id) == node.Id).All(node =>
+        && state.Nodes.Values.Where(node => node.TakesTasks && (task.OnlyNode ?? node.Id) == node.Id && !HasDataElsewhere(state, task, node)).All(node =>
             Host.Memory - state.UsageOf(node.Id).MemoryBytes < state.SpecOf(task).Template.Resources?.Reservations?.MemoryBytes);
+
+    private static bool HasDataElsewhere(StateSnapshot state, ServiceTask task, Node node) => state.Volumes.Values.Any(volume =>
+        volume.NodeId != node.Id && VolumeMounts.Of(state, task).Any(mount => mount.Name == volume.Name)
+        && (volume.IsBound || volume.Slots.Contains(state.NameOf(task))));
 
     /// <summary>On the hosts runs what the managers say, and nothing else.</summary>
     private static string? Difference(SimulatedCluster cluster, StateSnapshot state)

@@ -18,7 +18,7 @@ internal sealed class Office
         Sessions = new Sessions(cluster, this);
         IController[] controllers =
         [
-            new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
+            new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(), new VolumeController(),
             new RebalancingController(),
         ];
         _controllers = [.. controllers.Select(controller => new ControllerWork(cluster, this, controller))];

@@ -48,7 +48,7 @@ internal sealed class People(SimulatedCluster cluster)
         if (changes.IsEmpty)
             return;
         _waits = true;
-        manager.Propose(new Transaction { Changes = changes, Format = Formats.Lifecycle }, fence: 0, _ => _waits = false);
+        manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => _waits = false);
         // A manager that dies never answers.
         cluster.After(TimeSpan.FromSeconds(5), () => _waits = false);
     }

@@ -25,6 +25,10 @@ internal sealed class Rules(SimulatedCluster cluster)
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
 
     private readonly Dictionary<string, Silence> _silences = new(StringComparer.Ordinal);
+
+    /// <summary>The volume on which each slot has written. Nobody here resets a volume or allows failover.</summary>
+    private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
+
     private ulong _seen;
 
     /// <summary>All that is committed and applied somewhere.</summary>
@@ -68,6 +72,7 @@ internal sealed class Rules(SimulatedCluster cluster)
     {
         var task = _known[container.TaskId.Value];
         RequireSingleWriter(task, container);
+        RequireOwnData(host, task, container.Assignment);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
             .Where(other => other != container && !_doubted.Contains(other.TaskId.Value)
                 && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.Place == task.Place)
@@ -103,6 +108,15 @@ internal sealed class Rules(SimulatedCluster cluster)
             .Select(other => _known[other.TaskId.Value])
             .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_doubted.Contains(other.Key)));
         Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
+    }
+
+    private void RequireOwnData(Host host, ServiceTask task, Assignment assignment)
+    {
+        if (task.OnlyNode is not null || assignment.Template.Container.Mounts is not [{ Type: MountType.Volume } mount])
+            return;
+        var (slot, used) = ((assignment.ServiceName, task.Slot), (host.Id, mount.Source));
+        Require(_data.TryAdd(slot, used) || _data[slot] == used, "no task starts on an empty or stale volume",
+            () => $"{Show(task)} starts on {used}, but its data is on {_data[slot]}");
     }
 
     private static void Require(bool holds, string rule, Func<string> because) => SafetyViolation.Unless(holds, rule, because);

@@ -1,0 +1,105 @@
+using Orchestrator.Api;
+using Orchestrator.Api.Validation;
+using Orchestrator.Api.Volumes;
+using Orchestrator.Dispatching;
+using Orchestrator.Model;
+using Orchestrator.Orchestration;
+using Orchestrator.Store;
+using static Orchestrator.Tests.Volumes.VolumeCluster;
+
+namespace Orchestrator.Tests.Volumes;
+
+public sealed class VolumeCommandTests
+{
+    private VolumeCluster _cluster = null!;
+
+    [SetUp]
+    public void Begin() => _cluster = new();
+
+    [Test]
+    public void A_volume_in_use_is_neither_removed_nor_reset()
+    {
+        _cluster.CreateOnA("db", Named("data"));
+        Assert.Throws<ApiException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
+        Assert.That(Assert.Throws<ApiException>(() => _cluster.Write("data", writes => writes.Reset()))!.Message, Does.Contain("in use by task db.1"));
+    }
+
+    [Test]
+    public void After_a_reset_the_returning_node_has_a_stale_copy()
+    {
+        var db = _cluster.CreateOnA("db", Named("data"));
+        _cluster.Set(NodeState.Down, "a", "b");
+        _cluster.Write("data", writes => writes.Reset());
+        _cluster.Set(NodeState.Ready, "a");
+        _cluster.Set(NodeState.Down, "c");
+        Assert.That(_cluster.NodesOf(db), Is.Empty);
+        Assert.That(_cluster.Copies, Is.EqualTo(["data a stale", "data c"]));
+        _cluster.Write("data", writes => writes.ResetTo(_cluster.State.Nodes["a"]));
+        Assert.That(_cluster.NodesOf(db), Is.EqualTo("a"));
+        Assert.That(_cluster.Copies, Is.EqualTo(["data a", "data c stale"]));
+    }
+
+    [Test]
+    public void A_reset_gives_an_empty_volume_on_the_same_node_too()
+    {
+        var db = _cluster.Create("db", Named("data"), change: spec => Only(spec, "a"));
+        _cluster.Set(NodeState.Down, "a");
+        _cluster.Write("data", writes => writes.Reset());
+        _cluster.Set(NodeState.Ready, "a");
+        Assert.That(_cluster.AssignmentOf(_cluster.Plane.Running(db).Single()).Template.Container.Mounts[0].Source, Does.Match("^data-[0-9a-f]{8}$"));
+    }
+
+    [Test]
+    public void A_reset_keeps_the_healthy_copies_of_other_replicas()
+    {
+        var etcd = _cluster.Create("etcd", Named("data"), replicas: 2);
+        var nodes = _cluster.NodesOf(etcd);
+        _cluster.Set(NodeState.Down, nodes[..1]);
+        _cluster.Write("data", writes => writes.Reset());
+        Assert.That(_cluster.NodesOf(etcd), Is.EqualTo($"{"abc".Except(nodes).Single()}{nodes[1]}"));
+    }
+
+    [TestCase("", 0)]
+    [TestCase("container backup uses it", 1)]
+    public void A_removal_ends_with_the_result_that_the_node_reports(string error, int left)
+    {
+        _cluster.Remove(_cluster.CreateOnA("db", Named("data")));
+        _cluster.Write("data", writes => writes.Remove(null, onlyStale: false));
+        var request = AssignedVolumes.RemovalsOn(_cluster.State, new NodeId("a")).Single();
+        _cluster.Report("a", inventory => inventory with { Removals = [new() { Removal = request.Id, Error = error }] });
+        _cluster.Run();
+        Assert.That(_cluster.State.Volumes.Values.Count(volume => volume.IsBound), Is.EqualTo(left));
+        Assert.That(AssignedVolumes.RemovalsOn(_cluster.State, new NodeId("a")), Is.Empty);
+    }
+
+    [Test]
+    public void A_removal_and_a_placement_are_not_both_accepted([Values] bool isRemovalFirst)
+    {
+        _cluster.Remove(_cluster.CreateOnA("db", Named("data")));
+        Change[] removal = [.. new VolumeWrites(_cluster.State, "data", "request", _cluster.Plane.Now).Remove(null, onlyStale: false)];
+        var db = _cluster.Plane.AddService("db", 1, spec => Mounting(spec, Named("data")));
+        _cluster.Plane.Apply([.. ServiceReconciler.Decide(new(_cluster.State, _cluster.Plane.Now, _cluster.Plane.Ids), db).Changes]);
+        var placement = new SchedulingController().Decide(new(_cluster.State, _cluster.Plane.Now, _cluster.Plane.Ids), "pending").Parts.Single();
+        Assert.That(_cluster.Plane.Propose(isRemovalFirst ? Transaction.Of(removal) : placement).Accepted, Is.True);
+        Assert.That(_cluster.Plane.Propose(isRemovalFirst ? placement : Transaction.Of(removal)).Accepted, Is.False);
+    }
+
+    [Test]
+    public void Changed_options_are_reported_also_after_the_service_was_removed()
+    {
+        var db = _cluster.CreateOnA("db", Named("data"));
+        var nfs = new DriverConfig { Options = StringMap.Empty.Add("type", "nfs") };
+        var spec = Mounting(_cluster.State.Service(db)!.Spec, Named("data") with { Volume = new() { Driver = nfs } });
+        Assert.That(SpecWarnings.Of(_cluster.State.Service(db)!.Spec, _cluster.State), Is.Null);
+        _cluster.Remove(db);
+        Assert.That(SpecWarnings.Of(spec, _cluster.State)!.Single(), Does.StartWith("volume data keeps its previous driver options on node a"));
+        Assert.That(_cluster.NodesOf(_cluster.Create("db", spec.Template.Container.Mounts[0])), Is.EqualTo("a"));
+    }
+
+    [Test]
+    public void Volumes_are_part_of_backups()
+    {
+        _cluster.CreateOnA("db", Named("data"));
+        Assert.That(BackupImage.Of(_cluster.State, _cluster.Plane.Now).Restore().VolumesOn(new NodeId("a")).Single().Slots, Is.EqualTo(["db.1"]));
+    }
+}
