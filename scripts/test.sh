@@ -83,10 +83,11 @@ lane daemons Integration Tests.Networking
 filters[parts]=${unclaimed:1}
 
 # What hangs is ended after ten minutes without news: two hundred kills alone take four where all else runs beside them.
+# The NUnit adapter silently drops a filter that selects more tests than its limit, 2000 by default.
 run() { # run LANE
   timed "lane $1" dotnet test Orchestrator.Tests -c Release --no-build -v q --filter "${filters[$1]}" \
     --logger "trx;LogFileName=$1.trx" --logger "console;verbosity=normal" --results-directory "$results" \
-    --blame-hang-timeout 10m >"$results/$1.txt" 2>&1
+    --blame-hang-timeout 10m -- NUnit.AssemblySelectLimit=1000000 >"$results/$1.txt" 2>&1
 }
 
 trap wait EXIT # tests that are under way when something else fails
