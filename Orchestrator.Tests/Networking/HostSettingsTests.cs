@@ -102,6 +102,14 @@ public sealed class HostSettingsTests
         Assert.That(await AskThroughHostAsync(), Has.All.EqualTo(expected));
     }
 
+    [Test]
+    public async Task At_boot_IPv4_forwarding_is_left_to_the_engine()
+    {
+        await RouterLab.RestartAsync(Host, static settings => settings with { EngineBootTime = TimeSpan.MaxValue });
+        await StartAsync();
+        Assert.That(await OnHostAsync("cd /proc/sys/net; cat ipv4/ip_forward ipv6/conf/all/forwarding"), Is.EqualTo("0\n1\n"));
+    }
+
     [TestCase("10.97.0.1")]
     [TestCase("fd97::1")]
     public async Task A_UDP_sender_follows_a_port_that_is_published_and_withdrawn(string address)

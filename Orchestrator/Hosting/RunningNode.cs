@@ -104,7 +104,9 @@ internal sealed class RunningNode : IAsyncDisposable
         var settings = new NodeNetworkSettings(
             context.Options.DataDirectory, Environment.ProcessPath!, state.DataAddress);
         return new NodeNetwork(
-            state.Runtime == RuntimeFactory.Process ? settings with { Plugin = "" } : settings,
+            state.Runtime == RuntimeFactory.Process
+                ? settings with { Plugin = "" }
+                : settings with { EngineBootTime = TimeSpan.FromMinutes(2) },
             context.Time,
             context.Logging);
     }

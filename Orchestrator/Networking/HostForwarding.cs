@@ -32,6 +32,8 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         foreach (var family in Families)
         {
             var isOff = await WordsAsync($"cat {family.Sysctl}", ct) is ["0"];
+            if (isOff && family == Ipv4 && await IsEngineStartingAsync(ct))
+                continue;
             var file = FileOf(family);
             if (isOff)
             {
@@ -62,6 +64,14 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
             File.Delete(FileOf(family));
         }
     }
+
+    /// <summary>
+    /// Docker enables IPv4 forwarding itself, with a default policy that the owner's rules may rely on. What the host
+    /// forwards must not depend on which daemon starts first at boot.
+    /// </summary>
+    private async Task<bool> IsEngineStartingAsync(CancellationToken ct) =>
+        Environment.TickCount64 < settings.EngineBootTime.TotalMilliseconds
+        && !(await WordsAsync("ls ipv4/conf", ct)).Contains("docker0");
 
     private async Task<string> FilterAsync(Family family, CancellationToken ct) => Filter(
         family,

@@ -32,6 +32,9 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>Some kernels are started without it; then tasks have IPv4 addresses only.</summary>
     public bool HasIpv6 { get; init; } = System.IO.Directory.Exists("/proc/sys/net/ipv6");
 
+    /// <summary>How long after the host's boot its engine may still be starting; zero without an engine.</summary>
+    public TimeSpan EngineBootTime { get; init; }
+
     /// <summary>Between two looks at what others may have changed on the host.</summary>
     public TimeSpan Look { get; init; } = TimeSpan.FromSeconds(30);
 
