@@ -54,7 +54,7 @@ public sealed partial class Agent : IDisposable
         });
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
-        _ports = new LocalPorts(context.Network, runners.Records);
+        _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
         _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
         _roster = new ManagerRoster(context.Options.Managers, context.Options.HeardManagers);
         _file = new AgentStateFile(

@@ -10,7 +10,7 @@ namespace Orchestrator.Agents;
 /// Ports of this host (mode=host) that lead to its tasks with networks: the runtime binds none for these, so their
 /// numbers are chosen and told here.
 /// </summary>
-internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskRecord>> tasks)
+internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskRecord>> tasks, Func<bool> hasEngine)
 {
     private readonly Lock _gate = new();
     private ImmutableArray<PublishedTask> _published = [];
@@ -42,9 +42,16 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     }
 
     /// <summary>As with ports that an engine binds: from the start of the container to its end.</summary>
-    private static bool IsPublished(TaskRecord task) =>
+    private bool IsPublished(TaskRecord task) =>
         task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
-        && IsForItself(task.Assignment);
+        && (IsForItself(task.Assignment) || NeedsLoopbackRule(task));
+
+    /// <summary>
+    /// Engines before 28 let neighbours reach a port that they bind on 127.0.0.1. Such a task is reported without its
+    /// ports, which installs the host's rules.
+    /// </summary>
+    private bool NeedsLoopbackRule(TaskRecord task) =>
+        task.Status.Ports.Any(port => port.HostIp.StartsWith("127.", StringComparison.Ordinal)) && hasEngine();
 
     private static PublishedTask Published(TaskRecord task) => new(
         task.TaskId,
@@ -54,7 +61,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
                 Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
             }),
         ],
-        task.Status.Ports);
+        IsForItself(task.Assignment) ? task.Status.Ports : []);
 
     private static string KeyOf(PublishedTask task) =>
         $"{task.Task} {string.Join(' ', task.Ports.Select(port => $"{port.Protocol}{port.HostIp}:{port.Published}"))}";

@@ -55,7 +55,7 @@ internal sealed class LeaderWork
         IController[] controllers =
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
-            new RebalancingController(), new VolumeController(),
+            new RebalancingController(), new NetworkController(), new VolumeController(),
         ];
         foreach (var controller in controllers)
             loops.Start(controller.Name, LoopOf(controller).RunAsync);

@@ -238,7 +238,9 @@ internal static class NodeFilters
     private static bool CarriesNetworks(SpecialNodes group, Candidate candidate) =>
         !group.Request.NamesNetworks || (group.Request.Networks.IsEmpty
             ? candidate.Node.Description.Networking is not null
-            : candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 });
+            : candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 }
+                && (candidate.Node.Description.Networking.SupportsExtraSubnets
+                    || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty)));
 
     private static bool KnowsPullPolicies(SpecialNodes group, Candidate candidate) =>
         Can(AgentAbilities.PullPolicies, group, candidate);
