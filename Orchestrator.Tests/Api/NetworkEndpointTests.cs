@@ -307,8 +307,18 @@ public sealed class NetworkEndpointTests
         Assert.That(engine.Made, Is.Empty);
     }
 
+    [Test]
+    public async Task An_attachable_network_that_the_engine_does_not_get_is_created_with_a_warning()
+    {
+        host.Node.Networks = new FakeEngine();
+        var created = await host.PostAsync("/networks/create", """{"Name":"a","Driver":"overlay","Attachable":true}""");
+        Assert.That((string?)created.Json["Warning"], Does.Contain("engine does not have the network yet"));
+    }
+
     private sealed class FakeEngine : ILocalNetworks
     {
+        public Task<bool> WaitForAsync(NetworkId network, TimeProvider time, CancellationToken ct) => Task.FromResult(false);
+
         public List<NetworkDto> Made { get; } = [];
 
         public static string IdOf(string name) => Convert.ToHexStringLower(System.Text.Encoding.UTF8.GetBytes(name)).PadRight(64, '0');

@@ -86,6 +86,20 @@ public sealed class DnsForwarderTests
     }
 
     [Test]
+    public async Task The_first_server_is_preferred_again_after_it_has_recovered()
+    {
+        var reason = DnsReply.Failed;
+        var first = Server(question => [DnsMessages.Reply(question, Volatile.Read(ref reason))]);
+        var second = Server(question => [DnsMessages.Reply(question, DnsReply.Unknown)]);
+        var clock = new FakeTimeProvider();
+        var forwarder = Forwarder(clock, first, second);
+        await forwarder.AskAsync(Query, isStream: false, default);
+        Volatile.Write(ref reason, 0);
+        clock.Advance(DnsForwarder.PreferenceLifetime);
+        Assert.That(DnsMessages.Read(await forwarder.AskAsync(Query, isStream: false, default)).Reason, Is.Zero);
+    }
+
+    [Test]
     public async Task A_program_that_asks_twice_hears_within_five_seconds_that_nobody_answers()
     {
         var clock = new FakeTimeProvider();

@@ -160,7 +160,7 @@ public sealed class PluginTests : IAsyncDisposable
     {
         using var daemon = Daemon([], new GuestAnswer(Error: GuestAnswer.NotAttachable));
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null))),
-            Is.EqualTo("containers join this network as tasks of a service; make it with --attachable for others"));
+            Is.EqualTo("swarmnet: containers join this network as tasks of a service; make it with --attachable for others"));
     }
 
     [Test]
@@ -186,6 +186,46 @@ public sealed class PluginTests : IAsyncDisposable
         Assert.That(await CallAsync("/NetworkDriver.CreateEndpoint", call),
             Is.EqualTo("""{"Interface":{"Address":"10.0.1.5/32"}}"""));
         Assert.That(await _lab.RunAsync(_lab.Host, "ip", "link"), Does.Contain("02:42:ac:11:00:99"));
+    }
+
+    /// <summary>Engine 28 creates the namespace before the call, and the process starts right after it.</summary>
+    [Test]
+    public async Task An_attached_container_gets_DNS_rules_and_leaves_its_gateway_to_the_engine([Values] bool isInternal)
+    {
+        await WriteNamesAsync(new NameTable
+        {
+            Askers = { ["10.0.1.5"] = [1] },
+            Clients = { ["10.0.1.5"] = new DnsClient([], AsksEngine: true, IsGuest: true) },
+            Networks = { [1] = new NamedNetwork { Internal = isInternal } },
+        });
+        var sandbox = $"/proc/{await _lab.StartTaskAsync()}/ns/net";
+        var joined = await JoinAsync(sandbox);
+        Assert.That(joined["Gateway"], Is.Null);
+        Assert.That((bool)joined["DisableGatewayService"]!, Is.EqualTo(isInternal));
+        Assert.That(await _lab.RunAsync(sandbox, "nft", "list", "ruleset"), Does.Contain("ip daddr set 10.0.1.1"));
+
+        await CallAsync("/NetworkDriver.DeleteEndpoint", Named());
+        Assert.That(await _lab.RunAsync(sandbox, "nft", "list", "ruleset"), Is.Empty);
+    }
+
+    [Test]
+    public async Task Before_Engine_28_the_DNS_rules_follow_when_the_namespace_appears()
+    {
+        var sandbox = Path.Combine(_directory, "sandbox");
+        await File.WriteAllTextAsync(sandbox, "");
+        Assert.That((string?)(await JoinAsync(sandbox))["Gateway"], Is.EqualTo("10.0.1.1"));
+        File.Delete(sandbox);
+        File.CreateSymbolicLink(sandbox, $"/proc/{await _lab.StartTaskAsync()}/ns/net");
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        await _work.IdleAsync(default);
+        Assert.That(await _lab.RunAsync(sandbox, "nft", "list", "ruleset"), Does.Contain("ip daddr set 10.0.1.1"));
+    }
+
+    private async Task<JsonNode> JoinAsync(string sandbox)
+    {
+        await CallAsync("/NetworkDriver.CreateEndpoint", Create(Attach));
+        return JsonNode.Parse(
+            await CallAsync("/NetworkDriver.Join", $$"""{"EndpointID":"{{Endpoint}}","SandboxKey":"{{sandbox}}"}"""))!;
     }
 
     private async Task ServeAsync(PluginServer server, Socket listener)
@@ -237,9 +277,10 @@ public sealed class PluginTests : IAsyncDisposable
 
     private static string? ErrorOf(string answer) => JsonNode.Parse(answer)!["Err"]?.GetValue<string>();
 
-    private Task WriteNamesAsync(string asker)
+    private Task WriteNamesAsync(string asker) => WriteNamesAsync(new NameTable { Askers = { [asker] = [1] } });
+
+    private Task WriteNamesAsync(NameTable table)
     {
-        var table = new NameTable { Askers = { [asker] = [1] } };
         var path = Path.Combine(_directory, "names");
         File.WriteAllText(path + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.NameTable));
         File.Move(path + ".new", path, overwrite: true);

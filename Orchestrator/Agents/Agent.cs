@@ -29,8 +29,7 @@ public sealed partial class Agent : IDisposable
     private readonly SessionLoop _sessions;
     private readonly CertificateRenewal _renewal;
     private readonly EngineNetworkKeeper _engineNetworks;
-    private readonly GuestDesk _guests;
-    private readonly GuestServer _guestServer;
+    private readonly GuestLoops _guests;
     private readonly VolumeAgent _volumes;
     private readonly TaskMeter _meter;
     private readonly ILogger _log;
@@ -61,12 +60,11 @@ public sealed partial class Agent : IDisposable
             context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });
         var networks = new KnownNetworks();
         _engineNetworks = new EngineNetworkKeeper(context, networks);
-        _guests = new GuestDesk(context, _roster, networks);
-        _guestServer = new GuestServer(context, _guests, networks);
+        _guests = new GuestLoops(context, _roster, networks);
         networks.Changed = () =>
         {
             _engineNetworks.Look();
-            _guestServer.Look();
+            _guests.Look();
         };
         var lease = new ManagerLease(
             Path.Combine(context.Options.DataDirectory, "lease"), context.Uptime,
@@ -107,7 +105,7 @@ public sealed partial class Agent : IDisposable
         [
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
-            _guests.RunAsync(stop.Token), _guestServer.RunAsync(stop.Token), _fence.RunAsync(stop.Token),
+            .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
@@ -183,6 +181,7 @@ public sealed partial class Agent : IDisposable
     private void Recover()
     {
         _worker.Recover();
+        _guests.EngineRecovered();
         _engineNetworks.Look();
     }
 

@@ -110,7 +110,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
         EngineLabels = told.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Abilities = AgentAbilities.PullPolicies | AgentAbilities.Conditions
+        Abilities = AgentAbilities.PullPolicies | AgentAbilities.Conditions | AgentAbilities.PublishNotReady
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0),
     };

@@ -21,20 +21,19 @@ internal sealed class KnownNetworks
                 .RemoveRange(set.GoneNetworks.Select(network => network.Value))
                 .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
             told.Guests
-                .Except(set.GoneTasks.Select(task => task.Value))
-                .Union(set.Tasks.Where(task => IsGuest(task) && task.Node == set.Self).Select(task => task.Id.Value)));
+                .RemoveRange(set.GoneTasks.Select(task => task.Value))
+                .SetItems(set.Tasks.Where(task => task.IsGuest && task.Node == set.Self)
+                    .Select(task => KeyValuePair.Create(task.Id.Value, task))));
         Changed();
     }
-
-    private static bool IsGuest(RoutedTask task) => string.IsNullOrEmpty(task.Service.Value);
 }
 
 /// <param name="Networks">by id</param>
-/// <param name="Guests">endpoints of this node's containers that are no tasks</param>
+/// <param name="Guests">this node's attached containers, by endpoint</param>
 internal sealed record ToldNetworks(
-    ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedSet<string> Guests)
+    ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Guests)
 {
     public static ToldNetworks Nothing { get; } = new(
         ImmutableSortedDictionary.Create<string, RoutedNetwork>(StringComparer.Ordinal),
-        ImmutableSortedSet.Create<string>(StringComparer.Ordinal));
+        ImmutableSortedDictionary.Create<string, RoutedTask>(StringComparer.Ordinal));
 }

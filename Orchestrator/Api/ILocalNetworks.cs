@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Model;
 
 namespace Orchestrator.Api;
 
@@ -10,6 +11,10 @@ public interface ILocalNetworks
 {
     /// <returns>none when the engine does not answer</returns>
     Task<IReadOnlyList<NetworkDto>> ListAsync(CancellationToken ct);
+
+    /// <summary>Waits until the agent has created a network of the cluster on the engine.</summary>
+    /// <returns>false when the engine does not answer, or does not get the network in time</returns>
+    Task<bool> WaitForAsync(NetworkId network, TimeProvider time, CancellationToken ct);
 
     /// <exception cref="ApiException">the engine refuses, in its words, or does not answer</exception>
     Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct);

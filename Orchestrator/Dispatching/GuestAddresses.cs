@@ -13,8 +13,9 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
 {
     private const int MaxAttempts = 20;
     private const int MaxEndpointLength = 128;
+    private const int MaxNames = 256;
 
-    /// <summary>Gives the container an address; the one that it has when it asks again.</summary>
+    /// <summary>Gives the container an address; the one that it has when it asks again, or sends its names.</summary>
     /// <exception cref="RefusedException">with what the engine's user should know</exception>
     public async Task<AssignedNetwork> AttachAsync(NodeId node, AttachRequest request, CancellationToken ct)
     {
@@ -32,9 +33,15 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
                 throw Refused(
                     StatusCodes.Status409Conflict, $"network {network.Spec.Name} is for tasks of services only");
             if (state.Containers.GetValueOrDefault(endpoint) is { } known)
-                return known.NodeId == node && known.Address.Network == network.Id
-                    ? Assigned(network, known.Address)
-                    : throw Refused(StatusCodes.Status409Conflict, $"{endpoint} is another container's already");
+            {
+                if (known.NodeId != node || known.Address.Network != network.Id)
+                    throw Refused(StatusCodes.Status409Conflict, $"{endpoint} is another container's already");
+                if (await TryNameAsync(state, known, request.Names, ct))
+                    return Assigned(network, known.Address);
+                continue;
+            }
+            if (!request.Names.IsEmpty)
+                throw Refused(StatusCodes.Status409Conflict, "the container has left the network");
             if (!FreeAddress.TryFind(state, network, endpoint, out var address))
                 throw Refused(
                     StatusCodes.Status409Conflict, $"network {network.Spec.Name} has no address left: remove "
@@ -87,6 +94,20 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
                 || (status.State == NodeState.Down && status.Since + Defaults.OrphanAfter <= now))
             .Select(Change.Delete),
     ];
+
+    /// <returns>false when the container has changed meanwhile</returns>
+    private async Task<bool> TryNameAsync(
+        StateSnapshot state, AttachedContainer container, ImmutableArray<string> names, CancellationToken ct)
+    {
+        if (names.IsEmpty || names.SequenceEqual(container.Names))
+            return true;
+        if (state.Level < Formats.Volumes)
+            throw Refused(StatusCodes.Status409Conflict, "a manager runs an older version of swarmnet: upgrade it");
+        if (names.Length > MaxNames || names.Any(string.IsNullOrEmpty))
+            throw Refused(StatusCodes.Status400BadRequest, $"a container may have up to {MaxNames} non-empty names");
+        var named = Change.Update(container with { Names = names });
+        return (await context.Proposer.ProposeAsync(Transaction.Of(named), ct)).Accepted;
+    }
 
     private static AssignedNetwork Assigned(SwarmNetwork network, NetworkAddress address) => new()
     {

@@ -20,6 +20,34 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     /// <summary>Beyond that limit: a driver has something to do for it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
+    /// <summary>For the first network the router and the driver have to start.</summary>
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan WaitPoll = TimeSpan.FromMilliseconds(50);
+
+    public async Task<bool> WaitForAsync(NetworkId network, TimeProvider time, CancellationToken ct)
+    {
+        var wanted = new Engine.NetworksListParameters
+        {
+            Filters = Filters.Of(("label", [$"{LabelNames.NetworkId}={network.Value}"])),
+        };
+        try
+        {
+            for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitLimit;)
+            {
+                await Task.Delay(WaitPoll, time, ct);
+                if (await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(wanted, token), ct)
+                    is [_, ..])
+                    return true;
+            }
+        }
+        catch (RuntimeException)
+        {
+            // The caller warns its user.
+        }
+        return false;
+    }
+
     public async Task<IReadOnlyList<NetworkDto>> ListAsync(CancellationToken ct)
     {
         try

@@ -138,6 +138,9 @@ public enum AgentAbilities
 
     /// <summary>It applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
     NoNewPrivileges = 512,
+
+    /// <summary>Its DNS server lists <see cref="NotReadyTasks"/>.</summary>
+    PublishNotReady = 64,
 }
 
 public enum NodeState

@@ -12,6 +12,9 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary><c>docker</c> or <c>process</c>.</summary>
     string Kind { get; }
 
+    /// <summary>Null for a runtime without an engine.</summary>
+    IEngineAttachments? Attachments => null;
+
     /// <summary>Resources, version, plugins. Hostname, engine labels and daemon version are the caller's.</summary>
     /// <exception cref="RuntimeException">Unavailable: the engine does not answer</exception>
     Task<NodeDescription> DescribeAsync(CancellationToken ct);

@@ -8,6 +8,7 @@ using Orchestrator.Agents.Guests;
 using Orchestrator.Agents.Sessions;
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Runtime;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
 using Orchestrator.Tests.Builders;
@@ -36,6 +37,7 @@ public sealed class GuestTests : IAsyncDisposable
     private NodeIdentity _identity = null!;
     private ScriptedManager _manager = null!;
     private GuestDesk _desk = null!;
+    private AgentContext _context = null!;
 
     private string SocketPath => Path.Combine(_directory.Path, "network", HelperOptions.GuestFile);
 
@@ -48,12 +50,12 @@ public sealed class GuestTests : IAsyncDisposable
         _manager = await ScriptedManager.StartAsync(_managerIdentity);
         _manager.Other = AnswerAsync;
         var options = new AgentOptions { DataDirectory = _directory.Path, Hostname = "alpha", GuestSocket = SocketPath };
-        var context = new AgentContext(options, _runtime, new LiveIdentity(_identity), _clock)
+        _context = new AgentContext(options, _runtime, new LiveIdentity(_identity), _clock)
         {
             Loggers = NullLoggerFactory.Instance, Network = _network,
         };
-        _desk = new GuestDesk(context, new ManagerRoster([_manager.Address]), _known);
-        var server = new GuestServer(context, _desk, _known);
+        _desk = new GuestDesk(_context, new ManagerRoster([_manager.Address]), _known);
+        var server = new GuestServer(_context, _desk, _known);
         _known.Changed = server.Look;
         _runtime.Networks["e1"] = new NetworkId("shop");
         _runtime.Networks["e2"] = new NetworkId("tasks-only");
@@ -167,6 +169,56 @@ public sealed class GuestTests : IAsyncDisposable
         Assert.That(File.Exists(SocketPath), Is.False);
     }
 
+    [Test]
+    public async Task Names_are_reported_after_the_start_and_a_former_endpoint_is_released_at_once()
+    {
+        var guest = new RoutedTask
+        {
+            Id = new TaskId("new"), Addresses = [new NetworkAddress { Network = new("shop"), Address = "10.0.1.9" }],
+        };
+        _known.Take(new NetworkSet { Tasks = [guest, guest with { Id = new TaskId("old"), Name = "solo" }] });
+        var engine = new FakeAttachments();
+        _loops.Add(new GuestNames(_context, _desk, _known).RunAsync(engine, _stop.Token));
+        await _clock.UntilTimerAsync(GuestNames.RetryStep);
+        Assert.That(_asked, Is.EqualTo(new[] { "detach old" }));
+
+        engine.Names["new"] = ["solo", "alias"];
+        _clock.Advance(GuestNames.RetryStep);
+        await Eventually.True("the names", () => _asked.Contains("attach new to shop solo,alias"));
+    }
+
+    [Test]
+    public async Task An_interface_that_the_engine_has_lost_is_removed_and_one_that_it_is_creating_stays()
+    {
+        Know();
+        _network.Endpoints = ["lost", "used", "late"];
+        var engine = new FakeAttachments { Names = { ["used01"] = [] } };
+        var repair = new AttachmentRepair(_context, _known);
+        _loops.Add(repair.RunAsync(engine, _stop.Token));
+        repair.Look();
+        await _clock.UntilTimerAsync(AttachmentRepair.Recheck);
+        Assert.That(_network.Released, Is.Empty);
+
+        engine.Names["late02"] = [];
+        _clock.Advance(AttachmentRepair.Grace);
+        await Eventually.True("a removal", () => !_network.Released.IsEmpty);
+        await _clock.UntilTimerAsync(AttachmentRepair.Recheck);
+        Assert.That(_network.Released.Distinct(), Is.EqualTo(new[] { new TaskId("lost") }));
+    }
+
+    private sealed class FakeAttachments : IEngineAttachments
+    {
+        public Dictionary<string, ImmutableArray<string>> Names { get; } = [];
+
+        public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) =>
+            Task.FromResult(Names.Keys.ToImmutableArray());
+
+        public Task<Dictionary<string, ImmutableArray<string>>> NamesAsync(
+            IReadOnlySet<string> endpoints, CancellationToken ct) => Task.FromResult(Names);
+
+        public Task<bool> RestartFailedAsync(CancellationToken ct) => Task.FromResult(true);
+    }
+
     private void Know(params string[] guests) => _known.Take(new NetworkSet
     {
         Complete = true,
@@ -185,7 +237,7 @@ public sealed class GuestTests : IAsyncDisposable
             return;
         }
         var request = RecordSerializer.Deserialize<AttachRequest>(body.ToArray());
-        _asked.Enqueue($"attach {request.Endpoint} to {request.Network}");
+        _asked.Enqueue($"attach {request.Endpoint} to {request.Network} {string.Join(',', request.Names)}".Trim());
         await context.Response.Body.WriteAsync(RecordSerializer.Serialize(
             new AssignedNetwork { Network = Network(request.Network.Value), Address = "10.0.1.9" }));
     }

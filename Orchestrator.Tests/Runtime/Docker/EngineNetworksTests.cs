@@ -36,6 +36,52 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
+    public async Task A_tasks_gateway_is_the_explicit_server_of_the_engines_resolver()
+    {
+        await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync, "1.48");
+        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+        var gate = Front with { Attachment = "gate@1 addr@10.0.1.5 gw@10.0.1.1" };
+        await runtime.PrepareAsync(Task("t1", gate, Back) with { ResolverFile = "/r" }, default);
+        var host = _engine.Containers.Single()["HostConfig"]!;
+        Assert.That(host["Dns"]!.ToJsonString(), Is.EqualTo("""["10.0.1.1"]"""));
+        Assert.That((string?)host["Sysctls"]!["net.ipv4.conf.all.rp_filter"], Is.EqualTo("2"));
+    }
+
+    [Test]
+    public async Task A_network_that_is_removed_and_created_in_one_update_keeps_its_name()
+    {
+        await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
+        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+        await runtime.KeepNetworksAsync([Front], default);
+        await runtime.KeepNetworksAsync([Front with { Id = new NetworkId("net9") }], default);
+        Assert.That((string?)_engine.Network("my_net")!["Labels"]![LabelNames.NetworkId], Is.EqualTo("net9"));
+    }
+
+    [TestCase("always", "exited", "plugin swarmnet not found", true)]
+    [TestCase("unless-stopped", "exited", "swarmnet: no manager has answered", true)]
+    [TestCase("always", "exited", "", false)]
+    [TestCase("always", "exited", "port is already allocated", false)]
+    [TestCase("always", "created", "plugin swarmnet not found", false)]
+    [TestCase("no", "exited", "plugin swarmnet not found", false)]
+    public async Task Only_a_container_whose_restart_failed_in_the_driver_is_started(
+        string policy, string state, string error, bool isStarted)
+    {
+        await using var engine = await FakeEngine.StartAsync(context => context.Json(
+            context.Request.Path.Value!.Split('/') switch
+            {
+                [.., "networks"] => """[{"Id":"n1","Name":"net"}]""",
+                [.., "containers", "json"] => $$"""[{"Id":"c1","State":"{{state}}"}]""",
+                _ => $$"""
+                    { "Id": "c1", "Name": "/solo", "State": { "Status": "{{state}}", "Error": "{{error}}" },
+                      "HostConfig": { "RestartPolicy": { "Name": "{{policy}}" } } }
+                    """,
+            }));
+        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+        await runtime.Attachments.RestartFailedAsync(default);
+        Assert.That(engine.Requests, Has.Exactly(isStarted ? 1 : 0).Contains("/containers/c1/start"));
+    }
+
+    [Test]
     public async Task A_network_is_made_once_and_then_found_by_its_label()
     {
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);

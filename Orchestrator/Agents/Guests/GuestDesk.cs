@@ -29,7 +29,7 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
         {
             if (question.Leave.Length == 0)
                 return new GuestAnswer(Attachment: await JoinAsync(question.Join, question.Network, ct));
-            if (_joined.ContainsKey(question.Leave) || known.Told?.Guests.Contains(question.Leave) == true)
+            if (_joined.ContainsKey(question.Leave) || known.Told?.Guests.ContainsKey(question.Leave) == true)
                 await LeaveAsync(question.Leave, ct);
             return new GuestAnswer();
         }
@@ -52,7 +52,7 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
             try
             {
                 var there = await agent.Network.EndpointsAsync(ct);
-                var gone = told.Guests.Where(guest => !there.Any(guest.StartsWith)).ToImmutableSortedSet();
+                var gone = told.Guests.Keys.Where(guest => !there.Any(guest.StartsWith)).ToImmutableSortedSet();
                 foreach (var guest in gone.Intersect(missed))
                     await LeaveAsync(guest, ct);
                 missed = gone;
@@ -78,7 +78,17 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
         return (await agent.Network.PrepareAsync(task, ct)).Attachments[0];
     }
 
-    private async Task LeaveAsync(string endpoint, CancellationToken ct)
+    /// <exception cref="JoinException">no manager has stored the names</exception>
+    public Task NameAsync(RoutedTask guest, ImmutableArray<string> names, CancellationToken ct)
+    {
+        var request = new AttachRequest
+        {
+            Network = guest.Addresses[0].Network, Endpoint = guest.Id.Value, Names = names,
+        };
+        return AskAsync((client, manager) => client.AttachAsync(manager, agent.Identity, request, ct));
+    }
+
+    public async Task LeaveAsync(string endpoint, CancellationToken ct)
     {
         await agent.Network.ReleaseAsync(new TaskId(endpoint), ct);
         var request = new DetachRequest { Endpoint = endpoint };

@@ -7,6 +7,7 @@ using Orchestrator.Api.Lookup;
 using Orchestrator.Api.Mapping;
 using Orchestrator.Api.Validation;
 using Orchestrator.Api.Writes;
+using Orchestrator.Model;
 
 namespace Orchestrator.Api.Endpoints;
 
@@ -75,7 +76,14 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var manager = context.RequireManager();
         var spec = NetworkMapper.Read(network);
         var id = await NetworkWrites.CreateAsync(manager, spec, ct);
-        return new NetworkCreateResponseDto { Id = id.Value, Warning = SpecWarnings.Of(spec, manager.Store.Current) };
+        var warning = SpecWarnings.Of(spec, manager.Store.Current);
+
+        // The caller's next command may be `docker run --network`.
+        if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } engine
+            && !await engine.WaitForAsync(id, manager.Time, ct))
+            warning += (warning.Length > 0 ? "; " : "")
+                + "this host's Docker engine does not have the network yet: run 'swarmnet doctor'";
+        return new NetworkCreateResponseDto { Id = id.Value, Warning = warning };
     }
 
     private Task<NetworkCreateResponseDto> CreateLocalAsync(

@@ -73,6 +73,7 @@ internal static class ServiceWrites
             ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
         if (spec.Template.Container.NoNewPrivileges)
             ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
+        NotReadyValidator.Check(manager, spec);
         if (!spec.Template.Networks.IsEmpty)
             ClusterLevel.Require(manager, Formats.Networks, "networks of services");
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))

@@ -14,6 +14,7 @@ internal static class ContainerMapper
 
     private const string ResolverPath = "/etc/resolv.conf";
     private const string GatewayWord = "gw@";
+    private const string ReversePathFilter = "net.ipv4.conf.all.rp_filter";
 
     /// <exception cref="RuntimeException">Rejected: the engine is too old for what the task needs</exception>
     public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api)
@@ -133,7 +134,7 @@ internal static class ContainerMapper
             DNSSearch = OrNull(dns?.Search ?? []),
             DNSOptions = OrNull(dns?.Options ?? []),
             ExtraHosts = OrNull([.. spec.Hosts.SelectMany(HostEntries)]),
-            Sysctls = spec.Sysctls,
+            Sysctls = Sysctls(task),
             Ulimits = [.. spec.Ulimits.Select(Map)],
             Mounts =
             [
@@ -144,6 +145,15 @@ internal static class ContainerMapper
             LogConfig = Map(task.LogDriver),
         };
     }
+
+    /// <summary>
+    /// A namespace inherits the host's strict reverse path filter, which drops published and hairpin traffic that
+    /// arrives on another interface than the one with the default route.
+    /// </summary>
+    private static ImmutableSortedDictionary<string, string> Sysctls(RuntimeTask task) =>
+        task.Networks.Length < 2 || SharesNetwork(task) || task.Container.Sysctls.ContainsKey(ReversePathFilter)
+            ? task.Container.Sysctls
+            : task.Container.Sysctls.Add(ReversePathFilter, "2");
 
     /// <summary>
     /// For queries that reach the engine's resolver. Every engine version queries an explicit server from within the

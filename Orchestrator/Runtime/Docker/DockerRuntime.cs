@@ -51,6 +51,8 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
 
     public string Kind => KindName;
 
+    public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
+
     /// <summary>
     /// An engine that looks up the name of an unreachable registry keeps this question waiting for as long, but does
     /// all the rest: where it still answers a ping, it is as it was.

@@ -14,7 +14,7 @@ namespace Orchestrator.Runtime.Docker;
 internal sealed partial class EngineNetworks(EngineClient client, ClusterId cluster, ILogger log)
 {
     /// <summary>The driver of overlay networks; its socket is <c>/run/docker/plugins/swarmnet.sock</c>.</summary>
-    private const string Driver = "swarmnet";
+    internal const string Driver = "swarmnet";
 
     /// <summary>An engine looks for a driver that is away for 15 s.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(50);
@@ -73,6 +73,9 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     public async Task KeepAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
         _kept = [.. networks.Select(network => network.Id)];
+
+        // First, since a network that was removed and created again needs its predecessor's name.
+        await TidyAsync(ct);
         var there = networks.IsEmpty ? [] : await ListAsync(ct);
         foreach (var network in networks)
         {
@@ -85,7 +88,6 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
                 LogNotMade(network.Name, e.Message); // tasks that need it will say so too
             }
         }
-        await TidyAsync(ct);
     }
 
     /// <summary>
