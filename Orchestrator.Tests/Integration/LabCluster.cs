@@ -29,7 +29,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     /// <summary>Made with the commands that a user types.</summary>
     public static async Task<LabCluster> StartAsync(
-        Client client, int hosts, string runtime = "docker", string? dockerd = null)
+        Client client, int hosts, string runtime = "docker", string? dockerd = null, string? program = null)
     {
         Clients.Require(client);
         var cluster = new LabCluster(
@@ -37,7 +37,7 @@ internal sealed class LabCluster : IAsyncDisposable
         try
         {
             for (var host = 1; host <= hosts; host++)
-                cluster._daemons.Add(await DaemonProcess.StartAsync(SetupOf(cluster.Lab, host, runtime)));
+                cluster._daemons.Add(await DaemonProcess.StartAsync(SetupOf(cluster.Lab, host, runtime) with { Program = program }));
             await cluster.AssembleAsync();
             return cluster;
         }

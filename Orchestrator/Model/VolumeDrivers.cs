@@ -21,9 +21,9 @@ public static class VolumeDrivers
     /// <summary>The volume keeps no data on the node.</summary>
     public static bool IsRemote(DriverConfig? driver) => !IsLocal(driver) && !IsBind(driver!);
 
-    /// <summary>Hash of driver and options, which may hold a password; 0 for the defaults.</summary>
+    /// <summary>Hash of driver and options, which may hold a password; 0 without options.</summary>
     public static uint Fingerprint(DriverConfig? driver) =>
-        driver is null || (NameOf(driver) == Local && driver.Options.IsEmpty)
+        driver is null || driver.Options.IsEmpty
             ? 0
             : (uint)StableHash.Of(string.Join(
                 '\0', driver.Options.Select(option => $"{option.Key}={option.Value}").Prepend(NameOf(driver))));

@@ -40,9 +40,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             else
                 required.Add(location);
         }
-        if (own.Count == 0 && last is not null && spec.Template.Container.Mounts.Any(MayHoldUntrackedData)
-            && !IsRejectedOn(last.NodeId!.Value, task))
+        if (own.Count == 0 && last is not null && spec.Template.Container.Mounts.Any(MayHoldUntrackedData))
             own.Add(last.NodeId!.Value);
+        own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
         bool IsLost(NodeId id) => VolumeFailover.IsLost(state.Node(id)) || !PlacementFit.Allows(state.Node(id)!, spec);
@@ -124,7 +124,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         // Created by hand, by Swarm mode or by an earlier version; not by a global service of this cluster.
         var found = On(Reported[mount.Name].Where(one => PlacementFit.Allows(one, state.SpecOf(task))
             && one.Description.Volumes!.Find(mount.Name)!.Id != _draft.ActiveOn(mount.Name, one.Id)?.Id));
-        return found with { IsAmbiguous = found.Nodes.Length > 1 && policy == FailoverPolicy.Never };
+        return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
 
         VolumeLocation Of(IEnumerable<Volume> rows) =>
             new(mount.Name, [.. rows.Select(row => (row.NodeId, row.Hostname))]);
