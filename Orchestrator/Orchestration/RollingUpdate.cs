@@ -1,6 +1,6 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Scheduling;
-using Orchestrator.Scheduling.Locality;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -38,13 +38,12 @@ internal static class RollingUpdate
             : [];
         var room = Math.Min(parallelism - underWay, canary);
         var followed = new HashSet<TaskSlot>();
-        VolumeLocator? volumes = null;
         // Slots that do not run lose nothing: they go first.
         foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At).ThenBy(task => task.Slot))
         {
             // The task's volume is on the drained node, so there is no successor to wait for.
             if (task.Eviction is { Drains: true } && NodeFitness.IsDrained(plan.State, task)
-                && !(volumes ??= new(plan.State, plan.Now)).Locate(task).Required.IsEmpty && HasBudget(plan, task))
+                && VolumeFailover.IsPinned(plan.State, task) && HasBudget(plan, task))
             {
                 plan.Desire(task, TaskState.Shutdown);
                 if (!successors.ContainsKey(task.Place) && followed.Add(task.Place))

@@ -10,7 +10,8 @@ internal sealed class EngineShutdownTests
     [TestCase(101, 1, false, ExpectedResult = true, TestName = "An_exit_before_the_oldest_event_is_an_interruption")]
     [TestCase(101, 0, true, ExpectedResult = false, TestName = "An_engine_with_live_restore_interrupts_nothing")]
     [TestCase(101, 256, false, ExpectedResult = false, TestName = "A_full_event_buffer_proves_no_interruption")]
-    public async Task<bool> An_exit_at_second_100(int eventSecond, int events, bool liveRestore)
+    [TestCase(101, 0, true, true, ExpectedResult = true, TestName = "The_restart_that_enables_live_restore_interrupts")]
+    public async Task<bool> An_exit_at_second_100(int eventSecond, int events, bool liveRestore, bool wasDisabled = false)
     {
         await using var engine = await FakeEngine.StartAsync(context => context.Json(
             context.Request.Path.Value!.EndsWith("/info", StringComparison.Ordinal)
@@ -19,6 +20,9 @@ internal sealed class EngineShutdownTests
         using var client = engine.Client();
         var finished = DateTimeOffset.FromUnixTimeSeconds(100);
         var ended = new ContainerObservation("c", new TaskId("t"), ContainerState.Exited) { FinishedAt = finished };
-        return await EngineShutdown.HasEndedAsync(client, ended, finished.AddMinutes(1), CancellationToken.None);
+        var shutdown = new EngineShutdown(client, TimeProvider.System);
+        shutdown.NoteLiveRestore(!wasDisabled);
+        shutdown.NoteLiveRestore(liveRestore);
+        return await shutdown.HasEndedAsync(ended, CancellationToken.None);
     }
 }

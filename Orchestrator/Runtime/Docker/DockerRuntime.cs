@@ -41,6 +41,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     private readonly ContainerCommands _commands = new(client, time);
     private readonly OwnedContainers _owned = new();
     private readonly ContainerProcesses _processes = new();
+    private readonly EngineShutdown _shutdown = new(client, time);
     private readonly EngineVolumes _volumes = new(client, cluster);
     private long _hostMemory;
     private NodeDescription? _described;
@@ -164,7 +165,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     public IReadOnlySet<string> FindDead(IEnumerable<string> containerIds) => _processes.FindDead(containerIds);
 
     public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
-        EngineShutdown.HasEndedAsync(client, ended, time.GetUtcNow(), ct);
+        _shutdown.HasEndedAsync(ended, ct);
 
     public IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct) => _events.WatchAsync(ct);
 
@@ -258,6 +259,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     {
         var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
         _hostMemory = info.MemTotal;
+        _shutdown.NoteLiveRestore(info.LiveRestoreEnabled);
         return info;
     }
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Runtime.Docker;
 /// The engine records neither why a container ended nor when the engine started. But it keeps its events in memory
 /// only, so an exit before the oldest event happened under an earlier engine process.
 /// </summary>
-internal static class EngineShutdown
+internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
 {
     /// <summary>
     /// The engine buffers 256 events, a few of which may be newer than the request. A full buffer may have lost older
@@ -14,9 +14,20 @@ internal static class EngineShutdown
     /// </summary>
     private const int NearlyFull = 200;
 
+    /// <summary>UTC ticks; 0 if live-restore was never seen disabled, the maximum while it is disabled.</summary>
+    private long _liveRestoreSince;
+
+    /// <summary>The restart that enables live-restore still ends all containers.</summary>
+    public void NoteLiveRestore(bool isEnabled)
+    {
+        if (isEnabled)
+            Interlocked.CompareExchange(ref _liveRestoreSince, time.GetUtcNow().UtcTicks, long.MaxValue);
+        else
+            Volatile.Write(ref _liveRestoreSince, long.MaxValue);
+    }
+
     /// <inheritdoc cref="IEngineRuntime.EndedWithEngineAsync"/>
-    public static async Task<bool> HasEndedAsync(
-        EngineClient client, ContainerObservation ended, DateTimeOffset now, CancellationToken ct)
+    public async Task<bool> HasEndedAsync(ContainerObservation ended, CancellationToken ct)
     {
         if (ended.FinishedAt is not { } finished)
             return false;
@@ -24,7 +35,7 @@ internal static class EngineShutdown
         {
             // Streams use a new connection, which an engine that is shutting down no longer accepts.
             await using var stream = await client.OpenAsync(
-                $"events?since=1&until={EngineTime.Query(EngineTime.Nanoseconds(now))}", ct);
+                $"events?since=1&until={EngineTime.Query(EngineTime.Nanoseconds(time.GetUtcNow()))}", ct);
             var count = 0;
             await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
                 stream, EngineJson.Default.Message, topLevelValues: true, ct))
@@ -36,6 +47,6 @@ internal static class EngineShutdown
             throw EngineFailures.NotUnderstood(client.Endpoint, e);
         }
         var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
-        return !info.LiveRestoreEnabled;
+        return !info.LiveRestoreEnabled || finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
     }
 }
