@@ -84,6 +84,8 @@ internal sealed class People(SimulatedCluster cluster)
     {
         var now = cluster.Hosts[0].Clock.Steady;
         var drained = state.Nodes.Count > 3 ? state.Nodes.Keys.First() : "";
+        if (state.Volumes.Values.Any(volume => volume.NodeId.Value == drained && (volume.IsBound || !volume.Slots.IsEmpty)))
+            drained = ""; // tasks would wait for that node, and so would their updates
         foreach (var node in state.Nodes.Values)
             if (ChangeNode(node, node.Key == drained ? Availability.Drain : Availability.Active) is { IsEmpty: false } change)
                 yield return change;
