@@ -34,10 +34,10 @@ public sealed class PluginTests : IAsyncDisposable
         _work = new HelperWork(log);
         var calls = new PluginCalls(
             _connector, new HelperFile<NameTable>(Path.Combine(_directory, "names"), new(), NameTable.Read, log),
-            new PluginGuests(Path.Combine(_directory, "attach.sock"), _clock),
+            new PluginGuests(Path.Combine(_directory, "attach.sock"), _work, _clock),
             new ContainerResolvers(
                 _lab.Programs, new ClientNamespaces(Path.Combine(_directory, "names")), _work, _clock),
-            _work, log);
+            log);
         var path = Path.Combine(_directory, "plugin.sock");
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(path));

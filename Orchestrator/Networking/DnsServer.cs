@@ -6,8 +6,7 @@ namespace Orchestrator.Networking;
 
 /// <summary>Answers what tasks ask: by the cluster's names, or with what upstream servers say.</summary>
 internal sealed class DnsServer(
-    HelperFile<NameTable> names, ClientNamespaces namespaces, DnsUpstreams upstreams, HelperWork work, Chance chance,
-    TimeProvider time)
+    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork work, Chance chance, TimeProvider time)
 {
     private const int LongestQuery = 4096;
 
@@ -41,7 +40,7 @@ internal sealed class DnsServer(
         {
             var asker = (IPEndPoint)received.RemoteEndPoint;
             var message = buffer[..received.ReceivedBytes];
-            var origin = DnsOrigin.Of(names.Current, asker.Address, namespaces.Find);
+            var origin = originOf(asker.Address);
             var decision = NamesAnswer.Decide(origin, message, isStream: false, chance);
             if (decision.Reply is { } reply)
                 work.Begin(SendAsync(socket, asker, reply));
@@ -80,7 +79,7 @@ internal sealed class DnsServer(
                 using var idle = new CancellationTokenSource(Idle, time);
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
-                var origin = DnsOrigin.Of(names.Current, asker, namespaces.Find);
+                var origin = originOf(asker);
                 var decision = NamesAnswer.Decide(origin, message, isStream: true, chance);
                 var reply = decision.Elsewhere is { } query
                     ? await upstreams.AskAsync(origin, query, isStream: true, CancellationToken.None)

@@ -70,7 +70,9 @@ public sealed class Helper
             ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
             : null;
         var upstreams = new DnsUpstreams(new DnsForwarder(servers, chance, _time), engine);
-        var dns = new DnsServer(names, new ClientNamespaces(_options.NamesFile), upstreams, _work, chance, _time);
+        var namespaces = new ClientNamespaces(_options.NamesFile);
+        var dns = new DnsServer(
+            sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, chance, _time);
         using var connector = new Connector(
             new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
         using (var datagrams = HelperSockets.OpenNames(_options.Router, SocketType.Dgram))
@@ -117,7 +119,7 @@ public sealed class Helper
     }
 
     private PluginCalls Calls(Connector connector, HelperFile<NameTable> names) => new(
-        connector, names, new PluginGuests(_options.GuestSocket, _time),
+        connector, names, new PluginGuests(_options.GuestSocket, _work, _time),
         new ContainerResolvers(new NetworkPrograms(_time), new ClientNamespaces(_options.NamesFile), _work, _time),
-        _work, _log);
+        _log);
 }

@@ -9,10 +9,8 @@ namespace Orchestrator.Networking;
 /// The calls of Docker's remote network driver. It has no state: how a container joins stands in the options that the
 /// daemon gave it, and then in the alias of its interface.
 /// </summary>
-/// <param name="work">takes what the engine need not wait for: it stops no container meanwhile</param>
 internal sealed class PluginCalls(
-    Connector connector, HelperFile<NameTable> names, PluginGuests guests, ContainerResolvers resolvers,
-    HelperWork work, HelperLog log)
+    Connector connector, HelperFile<NameTable> names, PluginGuests guests, ContainerResolvers resolvers, HelperLog log)
 {
     /// <summary>The daemon starts a container again whose engine passed this on.</summary>
     private const string TryAgain = "swarmnet: try again: ";
@@ -67,7 +65,7 @@ internal sealed class PluginCalls(
                 var endpoint = Endpoint(Body(request));
                 await resolvers.LeaveAsync(endpoint, ct);
                 await connector.LeaveAsync(endpoint, ct);
-                work.Begin(guests.LeaveAsync(endpoint));
+                guests.Leave(endpoint);
                 return [];
             case "/NetworkDriver.EndpointOperInfo":
                 return new JsonObject { ["Value"] = new JsonObject() };
@@ -98,7 +96,7 @@ internal sealed class PluginCalls(
         }
         catch (NetworkException) when (!isTask)
         {
-            work.Begin(guests.LeaveAsync(endpoint));
+            guests.Leave(endpoint);
             throw;
         }
 

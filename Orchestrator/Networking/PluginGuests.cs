@@ -33,7 +33,8 @@ public sealed partial class GuestJson : JsonSerializerContext;
 
 /// <summary>Asks the daemon on behalf of containers that are no tasks.</summary>
 /// <param name="socket">path of the daemon's socket</param>
-internal sealed class PluginGuests(string socket, TimeProvider time)
+/// <param name="work">takes what the engine need not wait for: it stops no container meanwhile</param>
+internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider time)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
@@ -60,7 +61,9 @@ internal sealed class PluginGuests(string socket, TimeProvider time)
     }
 
     /// <summary>Nobody minds when the daemon is away: it looks at what is there when it starts.</summary>
-    internal async Task LeaveAsync(string endpoint)
+    internal void Leave(string endpoint) => work.Begin(LeaveAsync(endpoint));
+
+    private async Task LeaveAsync(string endpoint)
     {
         try
         {
