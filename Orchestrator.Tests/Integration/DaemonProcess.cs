@@ -202,11 +202,15 @@ internal sealed class DaemonProcess : IAsyncDisposable
     /// <summary>A task that is killed lets its supervisor clean up; then that ends too.</summary>
     private async Task EndTasksAsync()
     {
-        foreach (var pid in TaskProcesses())
-            Programs.Kill(pid);
         try
         {
-            await Eventually.True("the end of all supervisors", () => Shims().IsEmpty, TimeSpan.FromSeconds(10));
+            await Eventually.True("the end of all supervisors", () =>
+            {
+                // On every pass: a supervisor that was just launched starts its task later.
+                foreach (var pid in TaskProcesses())
+                    Programs.Kill(pid);
+                return Shims().IsEmpty;
+            }, TimeSpan.FromSeconds(10));
         }
         catch (AssertionException)
         {
