@@ -91,6 +91,9 @@ internal sealed partial class OverlayLossTests
         await WebAsync("web", 1, "--constraint", "node.hostname==host3");
         using var client = Lab.Client.Tcp();
         await client.ConnectAsync(Lab.At(1, Port));
+        // A service's last task would stay routed until the probe of its node's data path has failed.
+        (await _cluster.Manager.SwarmnetAsync("service", "update", "--quiet", "--constraint-rm", "node.hostname==host3",
+            "--replicas", "2", "--update-monitor", "1ms", "web")).Succeeded();
         await Lab.Cut(3);
         var ended = EndOfAsync(client);
         await _cluster.WaitNodeAsync(3, "down");
