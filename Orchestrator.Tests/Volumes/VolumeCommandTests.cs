@@ -102,4 +102,64 @@ public sealed class VolumeCommandTests
         _cluster.CreateOnA("db", Named("data"));
         Assert.That(BackupImage.Of(_cluster.State, _cluster.Plane.Now).Restore().VolumesOn(new NodeId("a")).Single().Slots, Is.EqualTo(["db.1"]));
     }
+
+    [Test]
+    public void A_reset_can_be_undone_and_redone_on_one_node()
+    {
+        var db = _cluster.Create("db", Named("data"), change: spec => Only(spec, "a"));
+        string After(Func<VolumeWrites, IEnumerable<Change>> reset)
+        {
+            _cluster.Scale(db, 0);
+            _cluster.Write("data", reset);
+            _cluster.Scale(db, 1);
+            return _cluster.AssignmentOf(_cluster.Plane.Running(db)[0]).Template.Container.Mounts[0].Source;
+        }
+        var empty = After(writes => writes.Reset());
+        Assert.That(After(writes => writes.ResetTo(_cluster.State.Nodes["a"])), Is.EqualTo("data").And.Not.EqualTo(empty));
+        Assert.That(After(writes => writes.ResetTo(_cluster.State.Nodes["a"], empty)), Is.EqualTo(empty));
+    }
+
+    [Test]
+    public void A_reset_means_the_bound_copy_even_if_a_global_service_has_one_on_a_drained_node()
+    {
+        var db = _cluster.CreateOnA("db", Named("data"));
+        _cluster.Remove(_cluster.Create("agent", Named("data"), change: spec => spec with { Mode = new() { Kind = ModeKind.Global } }));
+        _cluster.Set(Availability.Drain, "c");
+        _cluster.Scale(db, 0);
+        _cluster.Write("data", writes => writes.Reset());
+        Assert.That(_cluster.Copies, Does.Contain("data a stale"));
+    }
+
+    [Test]
+    public void A_scheduled_job_holds_its_volume_between_runs()
+    {
+        _cluster.Remove(_cluster.CreateOnA("db", Named("data")));
+        _cluster.Create("report", Named("data"), change: spec => spec with
+        {
+            Mode = new() { Kind = ModeKind.ReplicatedJob, TotalCompletions = 1 },
+            Labels = spec.Labels.Add("swarmnet.schedule", "0 3 * * *"),
+        });
+        Assert.Throws<ApiException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
+    }
+
+    [Test]
+    public void A_copy_that_the_constraints_exclude_is_reported()
+    {
+        _cluster.AddToEngine("b", "data");
+        var before = _cluster.State;
+        var db = _cluster.Create("db", Named("data"), change: spec => Only(spec, "a"));
+        Assert.That(SpecWarnings.Of(_cluster.State.Service(db)!.Spec, before)!.Single(), Does.StartWith("volume data is on node b"));
+        Assert.That(VolumeDiagnosis.Of(_cluster.State).Single().What, Is.EqualTo("node b has an unused volume named data"));
+    }
+
+    [Test]
+    public void A_task_that_waits_for_a_volume_created_by_hand_starts_after_a_reset()
+    {
+        _cluster.AddToEngine("a", "data");
+        _cluster.Set(NodeState.Down, "a", "b");
+        var db = _cluster.Create("db", Named("data"));
+        Assert.That(_cluster.NodesOf(db), Is.Empty);
+        _cluster.Write("data", writes => writes.Reset());
+        Assert.That(_cluster.NodesOf(db), Is.EqualTo("c"));
+    }
 }

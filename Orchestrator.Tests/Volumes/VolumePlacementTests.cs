@@ -239,4 +239,23 @@ public sealed class VolumePlacementTests
         _cluster.Run();
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("b"));
     }
+
+    [Test]
+    public void The_copy_of_a_removed_global_service_is_waited_for()
+    {
+        _cluster.Remove(
+            _cluster.Create("db", Named("data"), change: spec => Only(spec, "c") with { Mode = new() { Kind = ModeKind.Global } }));
+        _cluster.Set(Availability.Drain, "c");
+        Assert.That(_cluster.ReasonOf(_cluster.Create("db", Named("data"))), Does.StartWith("volume data is on node c"));
+    }
+
+    [Test]
+    public void An_adopted_volume_of_a_host_that_joins_again_needs_confirmation()
+    {
+        _cluster.AddToEngine("a", "data");
+        var db = _cluster.Create("db", Named("data"));
+        _cluster.Plane.AddNode("d", node => node with { Description = _cluster.State.Nodes["a"].Description });
+        _cluster.Set(NodeState.Down, "a");
+        Assert.That(_cluster.ReasonOf(db), Does.EndWith("swarmnet volume reset --node d data"));
+    }
 }

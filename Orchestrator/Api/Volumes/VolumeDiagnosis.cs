@@ -13,6 +13,10 @@ internal static class VolumeDiagnosis
 
     public static IEnumerable<Finding> Of(StateSnapshot state) => All(state).Take(MaxFindings);
 
+    private static string? UnknownCopy(StateSnapshot state, string name) => state.Nodes.Values.FirstOrDefault(node =>
+        node.IsReady && node.Description.Volumes?.Find(name) is { IsLocal: true }
+        && !state.Volumes.StartingWith($"{name}/{node.Key}/").Any())?.Description.Hostname;
+
     private static IEnumerable<Finding> All(StateSnapshot state)
     {
         if (VolumeFailover.IsClusterDefault(state))
@@ -36,6 +40,10 @@ internal static class VolumeDiagnosis
             else if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
                 yield return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {volume.Name}",
                     "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
+            else if (volume.IsBound && UnknownCopy(state, volume.Name) is { } other)
+                yield return new(Severity.Warn, Check, $"node {other} has an unused volume named {volume.Name}",
+                    $"tasks use the one on node {copy.Node}, which may be older after a restore or an upgrade",
+                    $"delete it with docker volume rm, or use it: swarmnet volume reset --node {other} {volume.Name}");
         }
     }
 }

@@ -20,9 +20,13 @@ internal sealed class VolumeEndpoints(ApiContext context)
         routes.MapGet("/swarmnet/v1/volumes/{name}", InspectAsync);
         routes.MapDelete("/swarmnet/v1/volumes/{name}",
             http => WriteAsync(http, (writes, node) => writes.Remove(node, http.Flag("stale"))));
-        routes.MapPost("/swarmnet/v1/volumes/{name}/reset",
-            http => WriteAsync(http, (writes, node) => node is null ? writes.Reset() : writes.ResetTo(node)));
+        routes.MapPost("/swarmnet/v1/volumes/{name}/reset", ResetAsync);
     }
+
+    private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
+        node is not null ? writes.ResetTo(node, http.Argument("copy"))
+        : http.Request.Query.ContainsKey("copy") ? throw ApiException.Bad("a copy can only be chosen with its node")
+        : writes.Reset());
 
     private Task ListAsync(HttpContext http)
     {

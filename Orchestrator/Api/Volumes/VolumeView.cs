@@ -2,6 +2,7 @@ using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Mapping;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes;
@@ -12,7 +13,7 @@ internal sealed class VolumeView(StateSnapshot state)
     private readonly ILookup<(string Name, NodeId? Node), ServiceTask> _tasks = (
         from service in state.Services.Values
         where state.RevisionsOf(service.Id).Any(revision => !revision.Spec.Template.Container.Mounts.IsEmpty)
-        from task in state.TasksOf(service.Id).Values
+        from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
         where VolumeMounts.NeedsVolumes(task)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
         select (Name: name, Task: task)).ToLookup(use => (use.Name, use.Task.NodeId), use => use.Task);
@@ -22,7 +23,8 @@ internal sealed class VolumeView(StateSnapshot state)
     /// <summary>Tasks that use the copy, or wait for it.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
         ? _tasks[(volume.Name, volume.NodeId)].Concat(_tasks[(volume.Name, null)].Where(
-            task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot))))
+            task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
+                || state.SpecOf(task).Mode.IsPerNode)))
         : [];
 
     public string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
@@ -71,4 +73,13 @@ internal sealed class VolumeView(StateSnapshot state)
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
     };
+
+    /// <summary>A scheduled job needs its volumes between its runs too.</summary>
+    private static IEnumerable<ServiceTask> NextRunOf(Service service) =>
+        service.Spec.Labels.ContainsKey(LabelNames.Schedule)
+            ? Enumerable.Range(1, (int)Math.Max(1, service.Spec.Mode.TotalCompletions)).Select(slot => new ServiceTask
+            {
+                Id = default, ServiceId = service.Id, Revision = service.TemplateRevision, Slot = slot,
+            })
+            : [];
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
+using Orchestrator.Scheduling;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes;
@@ -20,6 +21,9 @@ internal static class VolumeWarnings
                 other => other.Type == MountType.Volume && other.Source == mount.Source);
             if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(name, where);
+            if (previous is null && ExcludedCopy(state, spec, name) is { } host)
+                yield return $"volume {name} is on node {host}, which the service's constraints exclude: its tasks "
+                    + "cannot use that data";
             if (VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount)
                 && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous))
@@ -44,6 +48,15 @@ internal static class VolumeWarnings
             [var one] => $"on node {one.Hostname}",
             var many => $"on {many.Length} nodes",
         };
+    }
+
+    /// <returns>a host that has the volume, if no allowed node has it</returns>
+    private static string? ExcludedCopy(StateSnapshot state, ServiceSpec spec, string name)
+    {
+        var nodes = state.Nodes.Values.Where(node => node.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
+        return nodes.Exists(node => PlacementFit.Allows(node, spec))
+            ? null
+            : nodes.FirstOrDefault()?.Description.Hostname;
     }
 
     private static string SharedByReplicas(StateSnapshot state, string name) =>

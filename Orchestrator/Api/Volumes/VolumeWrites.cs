@@ -35,6 +35,10 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
+        // Tasks also wait for copies that were created by hand, which have no row yet.
+        if (_draft.CopiesOf(name).Count == 0)
+            foreach (var node in state.Nodes.Values.Where(one => one.Description.Volumes?.Find(name)?.IsLocal == true))
+                _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
         if (_draft.CopiesOf(name).Count == 0)
             throw VolumeView.NotFound(name);
         var replaced = Replaceable();
@@ -43,7 +47,8 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     }
 
     /// <summary>The next task starts on the copy that exists on this node. No data is deleted.</summary>
-    public IEnumerable<Change> ResetTo(Node node)
+    /// <param name="chosen">engine name of the copy; empty for the default</param>
+    public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
         // An older agent reports no inventory, so the user's word has to do.
         bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
@@ -51,7 +56,11 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
         var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
             .Append(_draft.New(name, node, requestId) with { IsStale = true }).Where(copy => Exists(copy.EngineName))
-            .OrderBy(copy => !copy.IsActive).ThenBy(copy => copy.EngineName != name).FirstOrDefault();
+            .Where(copy => chosen.Length == 0 || copy.EngineName == chosen)
+            // An active copy that exists but counts as missing has just been restored by hand.
+            .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+        if (target is null && chosen.Length > 0)
+            throw ApiException.Missing($"volume {name} has no copy {chosen} on node {node.Description.Hostname}");
         if (target is not { Removal.Length: 0 })
             throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {name}: create it there "
                 + "with docker volume create, and copy the data into it first");
@@ -73,8 +82,8 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     private Volume[] Replaceable()
     {
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
-        var unavailable = active.Where(copy => VolumeFailover.IsLost(state.Node(copy.NodeId)) || _view.IsMissing(copy))
-            .ToArray();
+        var unavailable = active.Where(copy => _view.IsMissing(copy)
+            || ((copy.IsBound || !copy.Slots.IsEmpty) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
         return unavailable.Length == 0
             ? active
             : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_view.UsersOf(copy).Any()))];

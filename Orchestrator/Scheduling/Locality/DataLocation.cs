@@ -31,7 +31,11 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         if (MissingOn(id) is { } other)
             return new($"{volume}, but {other}: copy the data to one node, then run swarmnet volume reset --node NODE "
                 + other.Name + orReset, WakeEvents.All);
-        if (table.Find(id.Value) is not { } candidate)
+        var candidate = table.Find(id.Value);
+        if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
+            return new($"{volume}, which has joined again: to use the volume that it has now, run swarmnet volume "
+                + $"reset --node {rejoined} {volume.Name}", WakeEvents.All);
+        if (candidate is null)
             return new($"{volume}, which was removed from the cluster: restore the data on a node, then run swarmnet "
                 + $"volume reset --node NODE {volume.Name}{orReset}", WakeEvents.All);
         var filter = NodeFilters.All.FirstRefusal(group, candidate)!;
@@ -40,6 +44,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         {
             { IsDown: true } => "is down: bring the node back",
             { IsReady: true, Spec.Availability: Availability.Drain } => $"is drained: {detail.Remedy}",
+            _ when filter.Name == "constraints" => $"is excluded ({detail.What}): change the constraint or the labels",
             _ => $"cannot take the task ({detail.What}): {detail.Remedy}",
         };
         return new($"{volume}, which {why}{orReset}", volume.Nodes.Length > 1
@@ -61,6 +66,11 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
         : $"to start with an empty volume, run swarmnet volume reset {Name}");
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
+
+    /// <summary>A new node with the same host name and a volume of this name.</summary>
+    public NodeId? RejoinedNode(CandidateTable table) => table.All.ToArray().Select(candidate => candidate.Node)
+        .FirstOrDefault(node => node.IsReady && !IsOn(node.Id) && node.Description.Volumes?.Find(Name) is not null
+            && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;
 
     public override string ToString() => $"volume {Name} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
         + string.Join(", ", Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal).Take(MaxNamed))

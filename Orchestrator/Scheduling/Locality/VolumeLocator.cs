@@ -121,9 +121,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty))
             return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
                 && !IsSharedByReplicas(task, mount)));
-        // Created by hand, by Swarm mode or by an earlier version; not by a global service of this cluster.
+        // Created by hand, by Swarm mode or by an earlier version; a global service's copies are no candidates.
         var found = On(Reported[mount.Name].Where(one => PlacementFit.Allows(one, state.SpecOf(task))
-            && one.Description.Volumes!.Find(mount.Name)!.Id != _draft.ActiveOn(mount.Name, one.Id)?.Id));
+            && !(Sharing.HasGlobalUser(mount.Name)
+                && one.Description.Volumes!.Find(mount.Name)!.Id == _draft.ActiveOn(mount.Name, one.Id)?.Id)));
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
 
         VolumeLocation Of(IEnumerable<Volume> rows) =>

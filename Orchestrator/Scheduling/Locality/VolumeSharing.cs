@@ -10,12 +10,14 @@ internal sealed class VolumeSharing(StateSnapshot state)
 {
     private readonly ILookup<string, Service> _users = (
         from service in state.Services.Values
-        where !service.Spec.Mode.IsPerNode
         from name in NamesOf(service)
         select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
 
     /// <summary>A service with one replica mounts it, so there must be one copy only.</summary>
-    public bool HasSingleUser(string name) => _users[name].Any(service => service.Spec.Mode.AtOnce == 1);
+    public bool HasSingleUser(string name) =>
+        _users[name].Any(service => service.Spec.Mode is { IsPerNode: false, AtOnce: 1 });
+
+    public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
 
     /// <summary>Nodes that suit all services connected to this volume by shared volumes; empty if any does.</summary>
     public IEnumerable<NodeId> NodesFor(string name, VolumeDraft draft)
@@ -23,8 +25,9 @@ internal sealed class VolumeSharing(StateSnapshot state)
         var names = new List<string> { name };
         var services = new Dictionary<ServiceId, ServiceSpec>();
         for (var at = 0; at < names.Count; at++)
-            foreach (var service in _users[names[at]].Where(user => services.TryAdd(user.Id, user.Spec)))
-                names.AddRange([.. NamesOf(service).Except(names)]);
+            foreach (var service in _users[names[at]])
+                if (!service.Spec.Mode.IsPerNode && services.TryAdd(service.Id, service.Spec))
+                    names.AddRange([.. NamesOf(service).Except(names)]);
         if (services.Count < 2)
             return [];
         if (names.SelectMany(draft.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)

@@ -25,17 +25,27 @@ internal static class VolumeChanges
 
     public static CliCommand BuildReset() => new(
         "volume reset", "Unbind volumes from their nodes, so that tasks start on empty ones. No data is deleted.",
-        (run, ct) => BatchRun.EachAsync(run, async name =>
-        {
-            await run.Api.PostAsync(
-                ApiQuery.With(VolumeCalls.PathOf(name, "/reset"), ("node", run.Text("--node"))), body: null, ct);
-            run.Out.WriteLine(name);
-        }))
+        (run, ct) => BatchRun.EachAsync(run, name => ResetAsync(run, name, ct)))
     {
         Examples = ["swarmnet volume reset shop_data", "swarmnet volume reset --node node3 shop_data"],
         Names = ArgumentKind.Volume,
-        Flags = [Flag.Text("--node", "Use the existing Docker volume on this node instead of an empty one", "node")],
+        Flags =
+        [
+            Flag.Text("--node", "Use the existing Docker volume on this node instead of an empty one", "node"),
+            Flag.Text("--copy", "With --node: the Docker volume to use, if the node has several copies", "name"),
+        ],
     };
+
+    private static async Task ResetAsync(Invocation run, string name, CancellationToken ct)
+    {
+        var path = ApiQuery.With(
+            VolumeCalls.PathOf(name, "/reset"), ("node", run.Text("--node")), ("copy", run.Text("--copy")));
+        await run.Api.PostAsync(path, body: null, ct);
+        foreach (var copy in await VolumeCalls.CopiesAsync(run.Api, name, ct))
+            run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
+                + (copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Removing ? "no longer used" : "current"));
+        run.Out.WriteLine(name);
+    }
 
     private static async Task RemoveAsync(Invocation run, string name, CancellationToken ct)
     {

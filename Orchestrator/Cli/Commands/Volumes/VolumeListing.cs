@@ -7,7 +7,7 @@ namespace Orchestrator.Cli.Commands.Volumes;
 /// <summary><c>volume ls</c> and <c>volume inspect</c>.</summary>
 internal static class VolumeListing
 {
-    private static readonly string[] Shown = ["Name", "Node", "NodeState", "State", "UsedBy"];
+    private static readonly string[] Shown = ["Name", "Node", "NodeState", "State", "UsedBy", "EngineName"];
 
     public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
     {
