@@ -102,7 +102,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
             "ct state established,related", "ct status dnat", "oifname \"sn0\"",
             .. routing.Append("sn0").Select(device => $"iifname \"{device}\""),
             .. lanBridges.Select(bridge => $"iifname \"{bridge}\" oifname \"{bridge}\""),
-            .. (family == Ipv6 ? new[] { "iif", "oif" } : ["iif"]).Select(side => $"meta {side}kind \"bridge\""
+            .. (family == Ipv6 ? (string[])["iif", "oif"] : ["iif"]).Select(side => $"meta {side}kind \"bridge\""
                 + string.Concat(lanBridges.Select(bridge => $" {side}name != \"{bridge}\""))),
         ];
         return $$"""

@@ -22,7 +22,7 @@ internal enum FilterScope
     Group,
 
     /// <summary>The one task that is being placed.</summary>
-    Task,
+    Slot,
 }
 
 /// <summary>One reason why a node cannot take a task.</summary>
@@ -68,7 +68,7 @@ internal static class NodeFilters
             Detail = (group, _) => NetworkRefusals.PublishedPort(group),
         },
         // The scheduler only tries the nodes that have the volumes; this filter explains why.
-        new("volumes", FilterScope.Task, (group, candidate) => group.Data.MissingOn(candidate.Node.Id) is null,
+        new("volumes", FilterScope.Slot, (group, candidate) => group.Data.MissingOn(candidate.Node.Id) is null,
             (_, n) => $"volume not on {Nodes(n)}")
         {
             Wakes = WakeEvents.Volumes,

@@ -15,7 +15,7 @@ internal static class VolumeAdoption
             where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
             from mount in VolumeMounts.Of(state, task)
             orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
-            select (Task: task, Mount: mount)).ToArray();
+            select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
             Adopt(state, draft, task, mount);
         foreach (var (task, mount) in uses)
