@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using Orchestrator.Networking;
 using Orchestrator.Tests.Builders;
@@ -87,8 +88,11 @@ public sealed class NamesRouterTests
         async Task<string> ResolveAsync(LabTask task, params string[] servers)
         {
             task.Row = task.Row with { Nameservers = [.. servers] };
-            new ClientNamespaces(lab.Hosts[0].Settings.NamesFile)
-                .Add(task.Row.Id.Value, IPAddress.Parse(task.Address), $"/proc/{task.Process.Id}/ns/net");
+
+            // As in the process runtime, the thread that is registered ends before the first query.
+            SpaceThread.Run($"/proc/{task.Process.Id}/ns/net", () => new ClientNamespaces(lab.Hosts[0].Settings.NamesFile).Add(
+                task.Row.Id.Value, IPAddress.Parse(task.Address),
+                int.Parse(Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget)!, CultureInfo.InvariantCulture)));
             await lab.TellAsync();
             return await AskAsync(task.Space, "127.0.0.11", "example.com");
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Orchestrator.Primitives;
 
@@ -11,6 +12,9 @@ internal sealed class ClientNamespaces(string namesFile)
 {
     private readonly string _directory = namesFile + ".namespaces";
 
+    /// <summary>By address of a process task: the path under which its namespace was last found.</summary>
+    private readonly ConcurrentDictionary<IPAddress, string> _located = new();
+
     /// <param name="owner">id of the engine's endpoint, or of a process task</param>
     /// <param name="path">of the namespace, which need not exist yet</param>
     internal void Add(string owner, IPAddress address, string path)
@@ -21,7 +25,20 @@ internal sealed class ClientNamespaces(string namesFile)
         File.CreateSymbolicLink(Path.Combine(_directory, $"{owner}@{address}@{StableHash.Of(path):x16}"), path);
     }
 
-    internal ClientNamespace? Find(IPAddress address) => Read(Entries($"*@{address}@*"));
+    /// <summary>The thread that creates a process task's namespace ends, so the namespace's identity is kept.</summary>
+    internal void Add(string owner, IPAddress address, int thread) => Add(
+        owner, address, IdentityOf($"/proc/{thread}/ns/net") ?? throw new IOException("the task's process has ended"));
+
+    internal ClientNamespace? Find(IPAddress address)
+    {
+        var found = Read(Entries($"*@{address}@*"));
+        if (found is null || Path.IsPathRooted(found.Path))
+            return found;
+        if (!_located.TryGetValue(address, out var path) || IdentityOf(path) != found.Path)
+            path = Directory.EnumerateDirectories("/proc").Select(process => $"{process}/ns/net")
+                .FirstOrDefault(candidate => IdentityOf(candidate) == found.Path);
+        return path is null ? null : found with { Path = _located[address] = path };
+    }
 
     /// <returns>null when the owner had no entry</returns>
     internal ClientNamespace? Remove(string owner)
@@ -43,6 +60,9 @@ internal sealed class ClientNamespaces(string namesFile)
         entries is [var entry, ..] && new FileInfo(entry).LinkTarget is { } path
             ? new(path, AddressOf(entry), [.. Entries($"*@{entry.Split('@')[^1]}").Select(AddressOf)])
             : null;
+
+    /// <returns><c>net:[INODE]</c>; null when the process is gone</returns>
+    private static string? IdentityOf(string path) => new FileInfo(path).LinkTarget;
 
     private static IPAddress AddressOf(string entry) => IPAddress.Parse(entry.Split('@')[^2]);
 

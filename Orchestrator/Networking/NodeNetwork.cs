@@ -142,7 +142,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         lock (_gate)
             routed = _wishes.View.Tasks.GetValueOrDefault(task.Value);
         if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } gate)
-            OnDisk(() => _namespaces.Add(task.Value, gate.Address, $"/proc/{pid}/ns/net"));
+            OnDisk(() => _namespaces.Add(task.Value, gate.Address, pid));
     }
 
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
