@@ -109,9 +109,9 @@ else
   make_binary
   run labs & lanes+=($!)
   run daemons & lanes+=($!)
+  run applications & lanes+=($!)
   build_releases
   run upgrades || status=$?
-  run applications || status=$?
   for pid in "${lanes[@]}"; do wait "$pid" || status=$?; done
   run alone || status=$?
 fi
