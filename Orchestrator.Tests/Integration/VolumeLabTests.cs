@@ -11,8 +11,8 @@ internal sealed class VolumeLabTests
 {
     private LabCluster _cluster = null!;
 
-    /// <summary>Lives as long as the engines, which would wait for a stopped plugin at each volume lookup.</summary>
-    private WebApplication? _plugin;
+    /// <summary>They live as long as the engines, which would wait for a stopped plugin at each volume lookup.</summary>
+    private readonly List<WebApplication> _plugins = [];
 
     private Lab Lab => _cluster.Lab;
 
@@ -24,8 +24,8 @@ internal sealed class VolumeLabTests
     {
         if (_cluster is not null)
             await _cluster.DisposeAsync();
-        if (_plugin is not null)
-            await _plugin.DisposeAsync();
+        foreach (var plugin in _plugins)
+            await plugin.DisposeAsync();
     }
 
     [Test]
@@ -82,15 +82,16 @@ internal sealed class VolumeLabTests
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(Path.Combine(plugins, "late.sock")));
-        _plugin = builder.Build();
-        _plugin.Run(async context =>
+        var plugin = builder.Build();
+        _plugins.Add(plugin);
+        plugin.Run(async context =>
         {
             using var body = new StreamReader(context.Request.Body);
             await context.Json(context.Request.Path == "/VolumeDriver.Get" && !(await body.ReadToEndAsync()).Contains("files")
                 ? """{"Err":"no such volume"}"""
                 : $$"""{"Implements":["VolumeDriver"],"Volumes":[],"Volume":{"Name":"files"},"Mountpoint":"{{data}}"}""");
         });
-        await _plugin.StartAsync();
+        await plugin.StartAsync();
 
         await _cluster.MustAsync(
             "service create -d --no-resolve-image --name files --mount src=files,dst=/data,volume-driver=late nginx:latest");

@@ -162,4 +162,12 @@ public sealed class VolumeCommandTests
         _cluster.Write("data", writes => writes.Reset());
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("c"));
     }
+
+    [Test]
+    public void An_anonymous_volume_gets_a_warning()
+    {
+        var before = _cluster.State;
+        var db = _cluster.Create("db", Named("data") with { Source = "" });
+        Assert.That(SpecWarnings.Of(_cluster.State.Service(db)!.Spec, before)!.Single(), Does.Contain("has no name"));
+    }
 }

@@ -258,4 +258,15 @@ public sealed class VolumePlacementTests
         _cluster.Set(NodeState.Down, "a");
         Assert.That(_cluster.ReasonOf(db), Does.EndWith("swarmnet volume reset --node d data"));
     }
+
+    [Test]
+    public void An_update_stops_no_second_member_while_one_waits_for_its_volume()
+    {
+        var etcd = _cluster.Create("etcd", Named("data-{{.Task.Slot}}"), replicas: 3);
+        _cluster.Set(Availability.Drain, "c");
+        _cluster.Update(etcd);
+        Assert.That(_cluster.Plane.Running(etcd).Select(task => task.Revision), Is.EqualTo([1UL, 1UL]));
+        _cluster.Set(Availability.Active, "c");
+        Assert.That(_cluster.Plane.Running(etcd).Select(task => task.Revision), Is.EqualTo([2UL, 2UL, 2UL]));
+    }
 }

@@ -68,6 +68,9 @@ internal static class RollingUpdate
             followed.Add(task.Place);
             if (losesNothing)
                 plan.Desire(task, TaskState.Shutdown);
+            // A database cluster that already misses a member could lose its quorum with the next one.
+            if (losesNothing && progress.IsSingleWriter(task))
+                room--;
         }
     }
 

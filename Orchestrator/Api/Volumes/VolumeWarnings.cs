@@ -15,6 +15,9 @@ internal static class VolumeWarnings
         if (spec.Template.Container.Mounts.IsEmpty)
             yield break;
         var old = state.ServiceNamed(spec.Name);
+        foreach (var anonymous in spec.Template.Container.Mounts.Where(mount => old is null
+            && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
+            yield return $"the volume at {anonymous.Target} has no name, so each task starts with an empty one";
         foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(one => one.Name))
         {
             var previous = old?.Spec.Template.Container.Mounts.FirstOrDefault(

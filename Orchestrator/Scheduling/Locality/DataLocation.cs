@@ -63,7 +63,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public RefusalDetail Detail => new(ToString(), IsAmbiguous
         ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Name}"
-        : $"to start with an empty volume, run swarmnet volume reset {Name}");
+        : $"keep the data by making that node available; or start empty: swarmnet volume reset {Name}");
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
 
