@@ -269,4 +269,14 @@ public sealed class VolumePlacementTests
         _cluster.Set(Availability.Active, "c");
         Assert.That(_cluster.Plane.Running(etcd).Select(task => task.Revision), Is.EqualTo([2UL, 2UL, 2UL]));
     }
+
+    [Test]
+    public void A_service_stays_with_the_volume_of_its_sidecar()
+    {
+        var vpn = _cluster.CreateOnA("vpn", Named("none"), spec => Mounting(spec));
+        var app = _cluster.Create(
+            "app", Named("data"), change: spec => spec with { Labels = spec.Labels.Add(LabelNames.NetworkFrom, "vpn") });
+        _cluster.Update(vpn);
+        Assert.That(_cluster.NodesOf(vpn) + _cluster.NodesOf(app), Is.EqualTo("aa"));
+    }
 }

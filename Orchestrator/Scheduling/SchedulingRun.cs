@@ -38,7 +38,7 @@ internal sealed class SchedulingRun(
         for (var at = these.From; at < these.To; at++)
             if (MovedFrom(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
-        if (!these.Request.Spec.Template.Container.Mounts.IsEmpty)
+        if (Volumes.AppliesTo(these.Request.Service, these.Request.Spec))
             return PlaceWithData(tasks, these, group, needed);
         var place = PlacementOf(group);
         for (var next = these.From; next < these.To; next++)

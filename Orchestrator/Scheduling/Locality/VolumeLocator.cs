@@ -19,14 +19,30 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         where volume.IsLocal
         select (volume.Name, Node: node)).ToLookup(one => one.Name, one => one.Node, StringComparer.Ordinal);
 
+    /// <summary>Services with a sidecar that has a local volume: if they moved, the sidecar could not follow.</summary>
+    private HashSet<ServiceId> WithStatefulSidecars => field ??=
+    [
+        .. from service in state.Services.Values
+           where service.Spec.Template.Container.Mounts.Any(VolumeMounts.IsLocal)
+           from dependency in Dependencies.Of(service.Spec)
+           let source = state.ServiceMeant(dependency.Service)
+           where source is not null
+           select source.Id,
+    ];
+
+    /// <summary>Data may restrict where tasks of this spec run.</summary>
+    public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
+        !spec.Template.Container.Mounts.IsEmpty || HasStatefulSidecar(service);
+
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        if (task.OnlyNode is not null || spec.Template.Container.Mounts.IsEmpty)
+        if (task.OnlyNode is not null || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
         var policy = VolumeFailover.Of(state, task.ServiceId);
         var last = LastRunOf(task);
-        var isRebalanced = last?.Eviction is { Gentle: true, Drains: false };
+        var isRebalanced = (last?.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
+            .Any(moved => moved?.Eviction is { Gentle: true, Drains: false });
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
         var (own, others) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
@@ -40,7 +56,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             else
                 required.Add(location);
         }
-        if (own.Count == 0 && last is not null && spec.Template.Container.Mounts.Any(MayHoldUntrackedData))
+        if (own.Count == 0 && last is not null && Dependencies.Of(spec).IsEmpty
+            && (spec.Template.Container.Mounts.Any(MayHoldUntrackedData) || HasStatefulSidecar(task.ServiceId)))
             own.Add(last.NodeId!.Value);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
@@ -151,6 +168,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>By the current replica count, which the task's revision may not have.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    private bool HasStatefulSidecar(ServiceId service) =>
+        !state.Volumes.IsEmpty && WithStatefulSidecars.Contains(service);
 
     private static bool MayHoldUntrackedData(Mount mount) =>
         mount is { ReadOnly: false, Source.Length: > 0 } && !VolumeMounts.IsLocal(mount);
