@@ -208,7 +208,7 @@ public sealed class DockerCliTests
             string[] deploy = ["stack", "deploy", "-d", "--resolve-image", "never", "-c", file, "st"];
             await OkAsync(deploy);
             Assert.That(host.State.NetworkNamed("st_front")!.Subnet, Is.EqualTo("10.88.0.0/24"));
-            Assert.That(host.State.ServiceNamed("st_web")!.VirtualAddresses.Length, Is.EqualTo(2));
+            Assert.That(host.State.ServiceNamed("st_web")!.VirtualAddresses.Length, Is.EqualTo(3), "front, default, ingress");
             Assert.That(host.State.ServiceNamed("st_db")!.Spec.Template.Networks.Single().Aliases, Does.Contain("data"));
             Assert.That(host.State.ServiceNamed("st_agent")!.Spec.Template.Networks.Single().Network, Is.EqualTo("host"));
             await OkAsync(deploy);

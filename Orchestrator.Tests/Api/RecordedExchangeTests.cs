@@ -115,6 +115,8 @@ public sealed class RecordedExchangeTests
         JsonArray { Count: > 0 } list => shown is JsonArray { Count: > 0 } other
             ? Missing(list[0], other[0], $"{path}[0]")
             : [$"{path}[0]"],
+        // Null in this recording; other engines report their default pool.
+        null when path.EndsWith(".DefaultAddrPool", StringComparison.Ordinal) && shown is JsonArray { Count: > 0 } => [],
         _ => recorded?.GetValueKind() == shown?.GetValueKind() || recorded is JsonValue && IsFlag(recorded) && IsFlag(shown)
             ? []
             : [$"{path} is {shown?.GetValueKind()}"],

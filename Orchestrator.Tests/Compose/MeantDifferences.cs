@@ -14,6 +14,7 @@ internal static class MeantDifferences
         new("etcd-env-file", "Replicas", DotEnv),
         new("pihole-dotenv", Env, DotEnv),
         new("every-key", Mounts, "the service's tmpfs is there"),
+        new("every-key", "> Ports", "a port on 127.0.0.1 is published on that address only"),
         new("mattermost-env", Mounts, "the service's tmpfs is there"),
         new("gitlab", Mounts, "shm_size is the size of /dev/shm"),
         new("merge-networks", "Aliases", "lists are joined, as the specification says"),

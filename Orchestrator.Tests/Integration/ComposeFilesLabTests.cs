@@ -15,6 +15,9 @@ internal sealed class ComposeFilesLabTests
 
     private const string Indent = "       ";
 
+    /// <summary>Docker lists the host network without an address, which breaks Prometheus' service discovery.</summary>
+    private const string HostVirtualIp = """VirtualIPs: should be ["host"], is null""";
+
     private LabCluster _cluster = null!;
 
     [OneTimeSetUp]
@@ -75,7 +78,7 @@ internal sealed class ComposeFilesLabTests
     /// <param name="client">command that deploys and removes the stacks; empty = docker's</param>
     private async Task<(string Case, string Line)[]> CompareAsync(string client)
     {
-        var differences = new List<(string, string)>();
+        var differences = new List<(string Case, string Line)>();
         foreach (var some in DockerStacksTests.Cases.Chunk(AtOnce))
         {
             var script = Path.GetFullPath("../check.sh", DockerStacksTests.Folder!);
@@ -94,6 +97,6 @@ internal sealed class ComposeFilesLabTests
                 else if (line.StartsWith(Indent, StringComparison.Ordinal)) // else a message goes on
                     differences.Add((at, line[Indent.Length..]));
         }
-        return [.. differences];
+        return [.. differences.Where(found => !found.Line.EndsWith(HostVirtualIp, StringComparison.Ordinal))];
     }
 }

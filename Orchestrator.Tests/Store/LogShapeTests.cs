@@ -50,8 +50,8 @@ public sealed class LogShapeTests
             Add(tag.SubType, types);
         }
         if (type.IsEnum)
-            foreach (var value in Enum.GetValues(type))
-                text.Append($"  {value} = {value:d}\n");
+            foreach (var name in Enum.GetNames(type))
+                text.Append($"  {name} = {Enum.Parse(type, name):d}\n");
         foreach (var member in Keyed.MembersOf(type))
         {
             text.Append($"  {Keyed.KeyOf(member)} {member.Name} {NameOf(member.PropertyType)}\n");

@@ -57,16 +57,17 @@ internal static class ServiceMapper
     private static ServiceSpecDto? Previous(StateSnapshot state, Service service) =>
         Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null;
 
-    /// <summary>Without ports and addresses there is nothing to say, and Docker shows an empty spec.</summary>
+    /// <summary>Without ports and networks there is nothing to say, and Docker shows an empty spec.</summary>
     private static EndpointDto Endpoint(StateSnapshot state, Service service)
     {
         var spec = service.Spec.Endpoint;
         ImmutableArray<PortConfig> ports =
             [.. service.IngressPorts, .. (spec?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)];
         ImmutableArray<VirtualIpDto> addresses = [.. VirtualAddresses(state, service)];
+        var hasNetwork = !service.Spec.Template.Networks.IsEmpty && spec?.Mode != EndpointMode.DnsRoundRobin;
         return new EndpointDto
         {
-            Spec = spec is null || (ports.IsEmpty && addresses.IsEmpty)
+            Spec = spec is null || (ports.IsEmpty && !hasNetwork)
                 ? new EndpointSpecDto()
                 : ServiceSpecMapper.Endpoint(spec),
             Ports = Wire.ListOrNull(ports, ServiceSpecMapper.Port),
