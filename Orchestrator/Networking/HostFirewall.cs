@@ -14,8 +14,20 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
 
     /// <summary>Changes nothing when all is well.</summary>
     /// <param name="innerPort">UDP port that takes what comes out of the tunnel; 0: there is none</param>
-    internal Task OpenAsync(int innerPort, CancellationToken ct) =>
-        ApplyAsync(listing => FirewallPlan.Open(listing, settings.TunnelDevice, innerPort), ct);
+    internal async Task OpenAsync(int innerPort, CancellationToken ct)
+    {
+        try
+        {
+            await ApplyAsync(Plan, ct);
+        }
+        catch (NetworkException)
+        {
+            // A starting engine may have changed the chain between the listing and an insert by position.
+            await ApplyAsync(Plan, ct);
+        }
+
+        IEnumerable<string> Plan(string[] listing) => FirewallPlan.Open(listing, settings.TunnelDevice, innerPort);
+    }
 
     /// <returns>whether nothing is missing</returns>
     internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
