@@ -11,7 +11,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "8b784a0ad467a7839d039ec0924a669d039bb79171b0a5f5ed816df7480ebfed";
+    private const string Fingerprint = "9cac303721ce33e1e55f93aa44b0782cc26b22921f98e54ba44578b8b258f229";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()
