@@ -80,6 +80,7 @@ lane upgrades ReleasedDataTests UpgradeTests
 lane applications Integration.ApplicationTests ComposeFilesLabTests OldestEngineTests
 lane labs TestCategory=Lab
 lane daemons Integration Tests.Networking
+lane simulations Tests.Simulation StorageCrashTests
 filters[parts]=${unclaimed:1}
 
 # What hangs is ended after ten minutes without news: two hundred kills alone take four where all else runs beside them.
@@ -102,15 +103,17 @@ if [ $# -gt 0 ]; then
   filters[chosen]="FullyQualifiedName~$1"
   run chosen || status=$?
 else
-  # Most tests wait most of the time, so lanes share the machine. The two that need no native binary start while it is
-  # built. Tests that count single lost requests run last, on a quiet machine.
+  # Most tests wait most of the time, so lanes share the machine. All builds end before real daemons start, whose
+  # timeouts they would overrun. Tests that count single lost requests run last, on a quiet machine.
   (renice -n 10 $BASHPID >/dev/null; run parts) & lanes=($!)
+  (renice -n 10 $BASHPID >/dev/null; run simulations) & lanes+=($!)
   run engines & lanes+=($!)
+  (build_releases; exit "$status") & builds=$!
   make_binary
+  wait $builds || status=$?
   run labs & lanes+=($!)
   run daemons & lanes+=($!)
-  run applications & lanes+=($!)
-  build_releases
+  run applications || status=$?
   run upgrades || status=$?
   for pid in "${lanes[@]}"; do wait "$pid" || status=$?; done
   run alone || status=$?
