@@ -1,8 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Cli;
 using Orchestrator.Hosting;
-using Orchestrator.Hosting.Doctor;
-using Orchestrator.Networking;
+using Orchestrator.Networking.HelperProcess;
 using Orchestrator.Runtime.Processes;
 
 // A task's supervisor and the network's helper are the same binary: they must start fast and small, so nothing else is
@@ -10,8 +9,8 @@ using Orchestrator.Runtime.Processes;
 return args switch
 {
     ["task-shim", var directory] => Shim.Run(directory),
-    [HelperOptions.Command, .. var arguments] => await HelperProcess.RunAsync(arguments),
-    _ => await CliApplication.RunAsync(args, HostCommands(), HostExamination.RunAsync, CancellationToken.None),
+    [HelperOptions.Command, .. var arguments] => await NetworkHelperProgram.RunAsync(arguments),
+    _ => await CliApplication.RunAsync(args, HostCommands(), OfflineDoctor.RunAsync, CancellationToken.None),
 };
 
 // Made only when asked for: most runs are short commands of a terminal.

@@ -373,7 +373,7 @@ internal sealed class AgentSessionTests
         Assert.That((await again.HearAsync(Assignments.Id(1), TaskState.Running)).Error, Is.Empty);
     }
 
-    private async Task<ManagerSide> NextAsync(Func<ManagerSide, bool> wanted)
+    private async Task<RunningManager> NextAsync(Func<RunningManager, bool> wanted)
     {
         while (true)
             if (await _manager.SessionAsync() is var session && wanted(session))
@@ -382,7 +382,7 @@ internal sealed class AgentSessionTests
 
     private int Running() => _rig.Runtime.Containers.Count(container => container.State == ContainerState.Running);
 
-    private async Task<ManagerSide> ConnectAsync()
+    private async Task<RunningManager> ConnectAsync()
     {
         _rig.Start(_manager.Address);
         return await _manager.SessionAsync();

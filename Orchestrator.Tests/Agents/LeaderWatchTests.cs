@@ -111,7 +111,7 @@ internal sealed class LeaderWatchTests
         await question.GivenUp.Task.WaitAsync(TimeSpan.FromSeconds(20));
     }
 
-    private async Task<ManagerSide> ConnectAsync()
+    private async Task<RunningManager> ConnectAsync()
     {
         _rig.Start(_relay.Address);
         return await _first.SessionAsync();

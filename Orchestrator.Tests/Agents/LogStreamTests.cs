@@ -13,7 +13,7 @@ internal sealed class LogStreamTests
 
     private AgentRig _rig = null!;
     private ScriptedManager _manager = null!;
-    private ManagerSide _session = null!;
+    private RunningManager _session = null!;
 
     [SetUp]
     public async Task SetUp()

@@ -22,7 +22,7 @@ namespace Orchestrator.Tests.Agents;
 /// <summary>The managers' side of the agent protocol on a real socket; the test says what it answers.</summary>
 internal sealed class ScriptedManager : IAsyncDisposable
 {
-    private readonly Channel<ManagerSide> _sessions = Channel.CreateBounded<ManagerSide>(100);
+    private readonly Channel<RunningManager> _sessions = Channel.CreateBounded<RunningManager>(100);
     private readonly WebApplication _app;
     private int _refused;
 
@@ -77,7 +77,7 @@ internal sealed class ScriptedManager : IAsyncDisposable
     }
 
     /// <summary>The next session an agent opens, greeted already.</summary>
-    public async Task<ManagerSide> SessionAsync()
+    public async Task<RunningManager> SessionAsync()
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         return await _sessions.Reader.ReadAsync(limit.Token);
@@ -108,7 +108,7 @@ internal sealed class ScriptedManager : IAsyncDisposable
             await context.Response.WriteAsync("not now");
             return;
         }
-        var session = new ManagerSide(context) { Greeting = Settings };
+        var session = new RunningManager(context) { Greeting = Settings };
         await session.SendAsync(session.Greeting);
         await _sessions.Writer.WriteAsync(session);
         await session.ListenAsync();
@@ -134,7 +134,7 @@ internal sealed class ScriptedManager : IAsyncDisposable
 }
 
 /// <summary>One session as its manager sees it.</summary>
-internal sealed class ManagerSide(HttpContext context)
+internal sealed class RunningManager(HttpContext context)
 {
     private readonly Channel<AgentMessage> _heard = Channel.CreateBounded<AgentMessage>(10_000);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

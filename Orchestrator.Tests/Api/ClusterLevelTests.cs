@@ -1,5 +1,5 @@
 using Orchestrator.Api;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Common;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Store;

@@ -35,8 +35,8 @@ public sealed class LargeBodyTests
     [Test]
     public async Task Large_bodies_wait_for_a_place_once_too_many_are_in_memory()
     {
-        using var places = new BodyPlaces();
-        var taken = Enumerable.Range(0, BodyPlaces.Count).Select(_ => places.None()).ToList();
+        using var places = new RequestBodyLimiter();
+        var taken = Enumerable.Range(0, RequestBodyLimiter.Count).Select(_ => places.None()).ToList();
         foreach (var place in taken)
             await place.TakeAsync(CancellationToken.None);
         using var other = places.None();
@@ -51,7 +51,7 @@ public sealed class LargeBodyTests
     public async Task A_large_body_gives_its_place_back()
     {
         var service = "{\"Unknown\":\"" + new string('a', 2 * RequestBody.Small) + "\"}";
-        for (var i = 0; i < 2 * BodyPlaces.Count; i++)
+        for (var i = 0; i < 2 * RequestBodyLimiter.Count; i++)
             Assert.That((await _host.PostAsync("/services/create", service)).Status, Is.EqualTo(400));
     }
 

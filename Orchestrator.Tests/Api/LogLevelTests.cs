@@ -10,6 +10,7 @@ public sealed class LogLevelTests
     [TestCase("info", "Orchestrator.Agents.Worker", LogLevel.Debug, false)]
     [TestCase("info,agents=debug", "Orchestrator.Agents.Worker", LogLevel.Debug, true)]
     [TestCase("info,agents=debug", "Orchestrator.Api", LogLevel.Debug, false)]
+    [TestCase("info,hosting=debug", "Orchestrator.NodeMembership.LocalNode", LogLevel.Debug, true)]
     [TestCase("debug,agents=error", "Orchestrator.Agents.Worker", LogLevel.Warning, false)]
     [TestCase("debug", "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Information, false)]
     [TestCase("debug", "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Warning, true)]

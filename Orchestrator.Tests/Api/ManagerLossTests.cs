@@ -1,5 +1,5 @@
 using Orchestrator.Api;
-using Orchestrator.Api.Writes;
+using Orchestrator.Api.Nodes;
 using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Api;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Networks;
 using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Orchestrator.Api;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Common;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Serialization;

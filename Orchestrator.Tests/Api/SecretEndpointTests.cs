@@ -1,5 +1,5 @@
 using Orchestrator.Api;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

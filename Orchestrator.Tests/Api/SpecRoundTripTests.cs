@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Mapping;
+using Orchestrator.Api.Nodes;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Serialization;
 using Orchestrator.Tests.Serialization;

@@ -1,5 +1,7 @@
 using System.Diagnostics;
-using Orchestrator.Api.Writes;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Networks;
+using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

@@ -1,8 +1,10 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Api;
-using Orchestrator.Hosting;
+using Orchestrator.Configuration;
+using Orchestrator.Infrastructure;
 using Orchestrator.Model;
+using Orchestrator.NodeMembership;
 using Orchestrator.Security;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Orchestrator.Api;
 using Orchestrator.Api.Doctor;
+using Orchestrator.Api.Logs;
+using Orchestrator.Api.Networks;
 using Orchestrator.Model;
 
 namespace Orchestrator.Tests.Builders;

@@ -13,7 +13,7 @@ namespace Orchestrator.Tests.Compose;
 /// </summary>
 public sealed class ComposeStoryTests
 {
-    private const string FileMark = "### ";
+    private const string FileStamp = "### ";
     private const string PlanMark = "### = ";
     private const string Folder = "/home/ann/shop";
 
@@ -25,7 +25,7 @@ public sealed class ComposeStoryTests
     private static string Play(string story)
     {
         var given = story[..story.IndexOf(PlanMark, StringComparison.Ordinal)];
-        var parts = given.Split("\n" + FileMark);
+        var parts = given.Split("\n" + FileStamp);
         var words = parts[0].Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var files = parts[1..].Select(part => part.Split('\n', 2))
             .ToDictionary(part => Path.GetFullPath(part[0], Folder), part => Encoding.UTF8.GetBytes(part[1] + "\n"));

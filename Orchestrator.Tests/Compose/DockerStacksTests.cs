@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Mapping;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Compose;
 using Orchestrator.Model;
 

@@ -1,7 +1,8 @@
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
-using Orchestrator.Hosting;
+using Orchestrator.Infrastructure;
 using Orchestrator.Model;
+using Orchestrator.Roles;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Consensus;

@@ -1,5 +1,5 @@
-using Orchestrator.Hosting;
 using Orchestrator.Model;
+using Orchestrator.Roles;
 
 namespace Orchestrator.Tests.Hosting;
 

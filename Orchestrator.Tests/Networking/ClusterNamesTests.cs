@@ -3,6 +3,7 @@ using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Dns;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -127,8 +128,8 @@ public sealed class ClusterNamesTests
         _routes = _routes.After(_plane.State);
         if (_session.Next(_routes, _plane.State.Node(new("one"))!) is { } set)
             _view = _view.With(set)!;
-        var origin = DnsOrigin.Of(NameTables.Of(_view, _view.Networks.Values, []), IPAddress.Parse(_client), _ => null);
-        return NamesAnswer.Decide(origin, DnsMessages.Ask(name, type), false, new Chance(() => 0)).Reply is { } reply
+        var origin = DnsOrigin.Of(DnsTables.Of(_view, _view.Networks.Values, []), IPAddress.Parse(_client), _ => null);
+        return ClusterResolver.Decide(origin, DnsMessages.Ask(name, type), false, new Chance(() => 0)).Reply is { } reply
             ? string.Join(' ', DnsMessages.Read(reply).Records.Select(record => record.Split(' ')[0]))
             : Forwarded;
     }

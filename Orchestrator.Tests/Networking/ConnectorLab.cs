@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using Orchestrator.Networking;
+using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Routing;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Networking;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using Orchestrator.Networking;
+using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.HelperProcess;
 using Orchestrator.Primitives;
 using Orchestrator.Tests.Builders;
 

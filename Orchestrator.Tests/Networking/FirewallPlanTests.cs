@@ -1,4 +1,4 @@
-using Orchestrator.Networking;
+using Orchestrator.Networking.Firewall;
 
 namespace Orchestrator.Tests.Networking;
 

@@ -3,6 +3,9 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.HelperProcess;
+using Orchestrator.Networking.Routing;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Integration;
 
@@ -194,12 +197,12 @@ public sealed class HelperTests : IAsyncDisposable
 
     private void WriteNames(string address)
     {
-        var table = new NameTable
+        var table = new DnsTable
         {
             Askers = { ["10.0.1.5"] = [1] },
             Networks = { [1] = new NamedNetwork { Name = "one", Names = { ["web"] = new NamedAddresses([address], [], true) } } },
         };
-        File.WriteAllText(_options.NamesFile + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.NameTable));
+        File.WriteAllText(_options.NamesFile + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable));
         File.Move(_options.NamesFile + ".new", _options.NamesFile, overwrite: true);
     }
 

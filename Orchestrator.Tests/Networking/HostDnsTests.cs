@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Dns;
 
 namespace Orchestrator.Tests.Networking;
 

@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Firewall;
 
 namespace Orchestrator.Tests.Networking;
 

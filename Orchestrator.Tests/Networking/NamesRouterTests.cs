@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
-using Orchestrator.Networking;
+using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.Linux;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Integration;
 
@@ -90,7 +91,7 @@ public sealed class NamesRouterTests
             task.Row = task.Row with { Nameservers = [.. servers] };
 
             // As in the process runtime, the thread that is registered ends before the first query.
-            SpaceThread.Run($"/proc/{task.Process.Id}/ns/net", () => new ClientNamespaces(lab.Hosts[0].Settings.NamesFile).Add(
+            NamespaceThread.Run($"/proc/{task.Process.Id}/ns/net", () => new ClientNamespaces(lab.Hosts[0].Settings.NamesFile).Add(
                 task.Row.Id.Value, IPAddress.Parse(task.Address),
                 int.Parse(Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget)!, CultureInfo.InvariantCulture)));
             await lab.TellAsync();

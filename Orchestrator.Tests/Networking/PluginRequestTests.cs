@@ -1,7 +1,7 @@
 using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
-using Orchestrator.Networking;
+using Orchestrator.Networking.DockerPlugin;
 
 namespace Orchestrator.Tests.Networking;
 

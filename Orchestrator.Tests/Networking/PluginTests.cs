@@ -3,7 +3,10 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Orchestrator.Networking;
+using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.DockerPlugin;
+using Orchestrator.Networking.HelperProcess;
+using Orchestrator.Networking.Routing;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Networking;
@@ -33,7 +36,7 @@ public sealed class PluginTests : IAsyncDisposable
         await WriteNamesAsync("10.0.1.5");
         _work = new HelperWork(log);
         var calls = new PluginCalls(
-            _connector, new HelperFile<NameTable>(Path.Combine(_directory, "names"), new(), NameTable.Read, log),
+            _connector, new HelperFile<DnsTable>(Path.Combine(_directory, "names"), new(), DnsTable.Read, log),
             new PluginGuests(Path.Combine(_directory, "attach.sock"), _work, _clock),
             new ContainerResolvers(
                 _lab.Programs, new ClientNamespaces(Path.Combine(_directory, "names")), _work, _clock),
@@ -192,7 +195,7 @@ public sealed class PluginTests : IAsyncDisposable
     [Test]
     public async Task An_attached_container_gets_DNS_rules_and_leaves_its_gateway_to_the_engine([Values] bool isInternal)
     {
-        await WriteNamesAsync(new NameTable
+        await WriteNamesAsync(new DnsTable
         {
             Askers = { ["10.0.1.5"] = [1] },
             Clients = { ["10.0.1.5"] = new DnsClient([], AsksEngine: true, IsGuest: true) },
@@ -277,12 +280,12 @@ public sealed class PluginTests : IAsyncDisposable
 
     private static string? ErrorOf(string answer) => JsonNode.Parse(answer)!["Err"]?.GetValue<string>();
 
-    private Task WriteNamesAsync(string asker) => WriteNamesAsync(new NameTable { Askers = { [asker] = [1] } });
+    private Task WriteNamesAsync(string asker) => WriteNamesAsync(new DnsTable { Askers = { [asker] = [1] } });
 
-    private Task WriteNamesAsync(NameTable table)
+    private Task WriteNamesAsync(DnsTable table)
     {
         var path = Path.Combine(_directory, "names");
-        File.WriteAllText(path + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.NameTable));
+        File.WriteAllText(path + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable));
         File.Move(path + ".new", path, overwrite: true);
         return Task.CompletedTask;
     }

@@ -5,6 +5,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Linux;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Integration;
 

@@ -1,4 +1,4 @@
-using Orchestrator.Api.Mapping;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

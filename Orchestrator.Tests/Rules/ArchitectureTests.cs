@@ -5,6 +5,12 @@ namespace Orchestrator.Tests.Rules;
 /// <summary>Who may use whom. The table of <c>ARCHITECTURE.md</c>, kept by reading every name in the sources.</summary>
 public sealed class ArchitectureTests
 {
+    private static readonly string[] BelowRoles =
+    [
+        "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
+        "Networking", "Orchestration", "Primitives", "Registries", "Runtime", "Security", "Serialization", "Store",
+    ];
+
     private static readonly Dictionary<string, string[]> MayUse = new()
     {
         ["Primitives"] = [],
@@ -28,6 +34,13 @@ public sealed class ArchitectureTests
             "Store", "Model", "Registries", "Consensus", "Security", "Orchestration", "Scheduling", "Allocation", "Serialization",
             "Primitives",
         ],
+        ["Configuration"] = ["Api", "Cli", "Consensus", "Model", "Registries", "Primitives"],
+        ["Infrastructure"] = ["Configuration", "Api", "Model", "Security", "Primitives"],
+        ["WebUi"] = ["Infrastructure", "Configuration", "Api", "Cli", "Model", "Security", "Primitives"],
+        ["Roles"] = BelowRoles,
+        ["Recovery"] = ["Roles", .. BelowRoles],
+        ["Diagnostics"] = ["Roles", .. BelowRoles],
+        ["NodeMembership"] = ["Recovery", "Diagnostics", "Roles", .. BelowRoles],
         ["Compose"] = ["Api.Contracts", "Model.Words", "Registries", "Primitives"],
         ["Cli"] =
         [

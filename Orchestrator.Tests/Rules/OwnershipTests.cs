@@ -5,14 +5,20 @@ namespace Orchestrator.Tests.Rules;
 /// <summary>What the machine's resources are touched by, and by nobody else.</summary>
 public sealed class OwnershipTests
 {
+    private static readonly string[] FileOwners =
+    [
+        "Consensus", "Agents", "Security", "Hosting", "Configuration", "Infrastructure", "Diagnostics", "NodeMembership", "Runtime",
+        "Networking", "Cli", "Primitives",
+    ];
+
     private static readonly Dictionary<string, string[]> Owners = new()
     {
         ["Console"] = ["Cli", "Program", "Hosting"],
-        ["Environment"] = ["Cli", "Program", "Hosting", "Runtime", "Networking"],
-        ["File"] = ["Consensus", "Agents", "Security", "Hosting", "Runtime", "Networking", "Cli", "Primitives"],
-        ["Directory"] = ["Consensus", "Agents", "Security", "Hosting", "Runtime", "Networking", "Cli", "Primitives"],
+        ["Environment"] = ["Cli", "Program", "Hosting", "Infrastructure", "Roles", "Runtime", "Networking"],
+        ["File"] = FileOwners,
+        ["Directory"] = FileOwners,
         ["Process"] = ["Runtime", "Networking", "Hosting", "Cli"],
-        ["RandomNumberGenerator"] = ["Security", "Hosting", "Primitives"],
+        ["RandomNumberGenerator"] = ["Security", "Roles", "Primitives"],
         ["Assembly"] = ["Hosting", "Serialization", "Program", "Cli"],
     };
 
@@ -42,7 +48,7 @@ public sealed class OwnershipTests
         clause.DescendantNodes().Any(node => node is ThrowStatementSyntax or ThrowExpressionSyntax);
 
     private static bool IsTopOfALoop(SourceFile file, CatchClauseSyntax clause) =>
-        file.Room is "Hosting" or "Program"
+        file.Room is "Hosting" or "Infrastructure" or "Program"
         || file.Path.Contains("Middleware", StringComparison.Ordinal)
         || clause.ToString().Contains("Log", StringComparison.Ordinal);
 }

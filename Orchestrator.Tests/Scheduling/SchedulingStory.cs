@@ -1,7 +1,7 @@
 using System.Text;
 using Orchestrator.Allocation;
 using Orchestrator.Api;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Scheduling.Explaining;

@@ -1,9 +1,9 @@
 using Orchestrator.Api.Volumes;
 using Orchestrator.Dispatching;
-using Orchestrator.Hosting;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
+using Orchestrator.Roles;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -92,7 +92,7 @@ internal sealed class VolumeCluster
     }
 
     public void Upgrade() =>
-        Assert.That(Plane.Propose(LevelRise.To(Formats.Volumes, State, new NetworkId("unused"), Plane.Now)).Refusal, Is.Null);
+        Assert.That(Plane.Propose(FormatMigration.To(Formats.Volumes, State, new NetworkId("unused"), Plane.Now)).Refusal, Is.Null);
 
     public void Write(string volume, Func<VolumeWrites, IEnumerable<Change>> decide)
     {

@@ -1,5 +1,5 @@
 using Orchestrator.Api;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Linux;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 
@@ -111,7 +112,7 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
 
     private static async Task<Socket> ConnectAsync(int pid, IPAddress address, int port, CancellationToken ct)
     {
-        var socket = SpaceThread.OpenSocket(SpaceOf(pid), SocketType.Stream);
+        var socket = NamespaceThread.OpenSocket(SpaceOf(pid), SocketType.Stream);
         try
         {
             await socket.ConnectAsync(new IPEndPoint(address, port), ct);

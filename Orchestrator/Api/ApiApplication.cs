@@ -2,10 +2,23 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Api.Endpoints;
+using Orchestrator.Api.Backups;
+using Orchestrator.Api.Events;
 using Orchestrator.Api.Http;
-using Orchestrator.Api.Lookup;
+using Orchestrator.Api.Images;
+using Orchestrator.Api.Info;
+using Orchestrator.Api.Logs;
+using Orchestrator.Api.Metrics;
+using Orchestrator.Api.Networks;
+using Orchestrator.Api.Nodes;
+using Orchestrator.Api.Placements;
+using Orchestrator.Api.Secrets;
+using Orchestrator.Api.Services;
+using Orchestrator.Api.Swarm;
+using Orchestrator.Api.Tasks;
+using Orchestrator.Api.Tokens;
 using Orchestrator.Api.Volumes;
+using Orchestrator.Api.Webhooks;
 
 namespace Orchestrator.Api;
 
@@ -19,7 +32,7 @@ public static class ApiApplication
     public static void Map(WebApplication app, ApiContext context, TimeProvider time)
     {
         var logger = app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Orchestrator.Api");
-        var bodies = new BodyPlaces();
+        var bodies = new RequestBodyLimiter();
         app.Lifetime.ApplicationStopped.Register(bodies.Dispose);
         app.Use(next => new RequestGate(next, context, bodies, logger).InvokeAsync);
         app.UseRouting(); // here, not first: the gate takes the version off the path
@@ -49,9 +62,9 @@ public static class ApiApplication
         new UsageEndpoint(context).Map(app);
         new EventEndpoints(context).Map(app);
         new WatchEndpoint(context).Map(app);
-        new PageTokenEndpoints(context).Map(app);
-        new HookEndpoints(context).Map(app);
-        new ServiceHookEndpoints(context).Map(app);
+        new WebUiTokenEndpoints(context).Map(app);
+        new EventWebhookEndpoints(context).Map(app);
+        new DeployWebhookEndpoints(context).Map(app);
     }
 
     /// <summary>Puts <c>/metrics</c> and nothing else into the application.</summary>
@@ -59,7 +72,7 @@ public static class ApiApplication
 
     /// <summary>Puts the calls of services' hooks and nothing else into the application.</summary>
     public static void MapHooks(WebApplication app, ApiContext context, ILogger logger) =>
-        app.Run(new HookCalls(context, logger).AnswerAsync);
+        app.Run(new DeployWebhookHandler(context, logger).AnswerAsync);
 
     /// <summary>For a wrong method too, as Docker does.</summary>
     private static Task NotFoundAsync(HttpContext http) => throw ApiException.Missing("page not found");

@@ -1,7 +1,8 @@
 using Microsoft.AspNetCore.Http;
-using Orchestrator.Api.Mapping;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Metrics;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Swarm;
+using Orchestrator.Api.Tokens;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
 
@@ -43,7 +44,7 @@ public sealed class ApiContext : IDisposable
     }
 
     /// <summary>Null when this host does not serve it.</summary>
-    public ServedPage? Page { get; set; }
+    public WebUiListener? Page { get; set; }
 
     /// <summary>Where others reach the hooks of services on this host, <c>https://host1:9324</c>; null: nowhere.
     /// </summary>

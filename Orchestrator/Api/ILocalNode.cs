@@ -1,4 +1,5 @@
 using Orchestrator.Api.Doctor;
+using Orchestrator.Api.Networks;
 using Orchestrator.Model;
 
 namespace Orchestrator.Api;

@@ -19,6 +19,10 @@ public sealed class LogLevels
         "runtime",
     ];
 
+    /// <summary>The area <c>hosting</c> also covers these modules.</summary>
+    private static readonly ImmutableArray<string> HostingModules =
+        ["Configuration", "Diagnostics", "Infrastructure", "NodeMembership", "Recovery", "Roles", "WebUi"];
+
     private static readonly ImmutableArray<KeyValuePair<string, LogLevel>> Words =
     [
         new("trace", LogLevel.Trace), new("debug", LogLevel.Debug), new(Usual, LogLevel.Information),
@@ -59,6 +63,9 @@ public sealed class LogLevels
         foreach (var area in Areas)
             if (room.Equals(area, StringComparison.OrdinalIgnoreCase))
                 return area;
+        foreach (var module in HostingModules)
+            if (room.SequenceEqual(module))
+                return "hosting";
         return "";
     }
 

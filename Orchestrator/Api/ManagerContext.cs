@@ -1,3 +1,4 @@
+using Orchestrator.Api.Logs;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 

@@ -2,6 +2,8 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Orchestrator.Api;
+using Orchestrator.Configuration;
+using Orchestrator.Infrastructure;
 
 namespace Orchestrator.Hosting;
 
@@ -11,12 +13,6 @@ internal sealed class ApiServer : IAsyncDisposable
     /// <summary>Owner and group: whoever may use the socket controls the host.</summary>
     private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite
         | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
-
-    /// <summary>Followed logs and events hold one each.</summary>
-    private const long MaxConnections = 2000;
-
-    /// <summary>Bytes of a request that are read before somebody asks for them.</summary>
-    private const long ConnectionBuffer = 64 * 1024;
 
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
 
@@ -36,7 +32,7 @@ internal sealed class ApiServer : IAsyncDisposable
         await ClearStaleSocketAsync(path);
         var application = WebServer.Create(context.Logging, kestrel =>
         {
-            Limit(kestrel.Limits);
+            WebServer.Limit(kestrel.Limits);
             kestrel.ListenUnixSocket(path, options => options.Protocols = HttpProtocols.Http1);
             foreach (var endPoint in context.Options.TcpHosts)
                 kestrel.Listen(endPoint, options => options.Protocols = HttpProtocols.Http1);
@@ -53,14 +49,6 @@ internal sealed class ApiServer : IAsyncDisposable
             throw new OptionException($"cannot serve the API: {exception.Message}");
         }
         return new ApiServer(application, path);
-    }
-
-    /// <summary>Clients that send slowly, or nothing, or come by the thousand, cost little and stop nobody.</summary>
-    public static void Limit(KestrelServerLimits limits)
-    {
-        limits.MaxConcurrentConnections = MaxConnections;
-        limits.MaxRequestBufferSize = ConnectionBuffer;
-        limits.MinRequestBodyDataRate = new MinDataRate(bytesPerSecond: 32 * 1024, TimeSpan.FromSeconds(10));
     }
 
     public async ValueTask DisposeAsync()

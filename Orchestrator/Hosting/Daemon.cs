@@ -1,9 +1,12 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Configuration;
 using Orchestrator.Consensus.Log;
-using Orchestrator.Hosting.Pages;
 using Orchestrator.Hosting.Systemd;
+using Orchestrator.Infrastructure;
+using Orchestrator.NodeMembership;
 using Orchestrator.Security;
+using Orchestrator.WebUi;
 
 namespace Orchestrator.Hosting;
 
@@ -51,8 +54,8 @@ internal sealed partial class Daemon(HostContext context)
         await using var server = await ApiServer.StartAsync(context, node.Api);
         await using var metrics = await MetricsServer.StartAsync(context, node.Api);
         using var certificate = CertificateOf(directory);
-        await using var page = await PageServer.StartAsync(context, node.Api, certificate);
-        await using var hooks = await HookServer.StartAsync(context, node.Api, certificate);
+        await using var page = await WebUiServer.StartAsync(context, node.Api, certificate);
+        await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
         await using var loops = new LoopGroup(context, _logger);
         loops.Start("removal", node.LeaveWhenRemovedAsync);
         loops.Start("role", node.KeepRoleAsync);

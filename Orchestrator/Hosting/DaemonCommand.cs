@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Api;
+using Orchestrator.Configuration;
+using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 
 namespace Orchestrator.Hosting;

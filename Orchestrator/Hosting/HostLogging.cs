@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
 using Orchestrator.Api;
+using Orchestrator.Configuration;
 
 namespace Orchestrator.Hosting;
 

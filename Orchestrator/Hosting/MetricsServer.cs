@@ -2,6 +2,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
+using Orchestrator.Configuration;
+using Orchestrator.Infrastructure;
 
 namespace Orchestrator.Hosting;
 

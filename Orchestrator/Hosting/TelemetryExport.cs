@@ -6,6 +6,8 @@ using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
 using Orchestrator.Api;
+using Orchestrator.Configuration;
+using Orchestrator.Infrastructure;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Hosting;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Orchestrator.Networking.Routing;
 
 namespace Orchestrator.Networking;
 

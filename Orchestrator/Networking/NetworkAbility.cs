@@ -1,3 +1,6 @@
+using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Routing;
+
 namespace Orchestrator.Networking;
 
 /// <summary>Finds out whether a host can have networks, without touching what it has.</summary>

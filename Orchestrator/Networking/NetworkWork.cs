@@ -3,6 +3,11 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.Firewall;
+using Orchestrator.Networking.HelperProcess;
+using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Routing;
 
 namespace Orchestrator.Networking;
 
@@ -37,7 +42,7 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>Of a port of a single address of the host.</summary>
     private static readonly string NoRoom =
-        $"(no room: ports may name {OverlayNumbers.MostEntries} of a host's addresses)";
+        $"(no room: ports may name {OverlayAddresses.MostEntries} of a host's addresses)";
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
@@ -77,7 +82,7 @@ internal sealed partial class NetworkWork : IDisposable
     private DataLink? _link;
     private int _deviceMtu = UsualMtu;
 
-    private NetworkWork(NetworkPrograms programs, NodeNetworkSettings settings, RouterSpace space, ILogger logger)
+    private NetworkWork(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace space, ILogger logger)
     {
         (_programs, _settings, _logger) = (programs, settings, logger);
         _firewall = new HostFirewall(programs, settings);
@@ -113,7 +118,7 @@ internal sealed partial class NetworkWork : IDisposable
 
     internal static async Task<NetworkWork> CreateAsync(
         NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct) =>
-        new(programs, settings, await RouterSpace.FindAsync(programs, settings.HostSpace, ct), logger);
+        new(programs, settings, await RouterNamespace.FindAsync(programs, settings.HostSpace, ct), logger);
 
     /// <summary>All ways and rules are in force when it returns.</summary>
     /// <param name="look">look at all that others may have changed, too</param>
@@ -382,8 +387,8 @@ internal sealed partial class NetworkWork : IDisposable
 
     private void WriteNames(NetworkWishes wishes)
     {
-        var table = NameTables.Of(wishes.View, wishes.Networks, wishes.Joining.Values);
-        var text = JsonSerializer.Serialize(table, NameTableJson.Default.NameTable);
+        var table = DnsTables.Of(wishes.View, wishes.Networks, wishes.Joining.Values);
+        var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
         var path = _settings.NamesFile;
         if (text == _names && File.Exists(path))
             return;

@@ -1,5 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Routing;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Networking;
@@ -220,7 +223,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             DataPort = view.DataPort,
             DeviceMtu = work.DeviceMtu,
             TaskMtu = work.Mtu,
-            Ways = await new WayExamination(_programs, _settings, work.Space, _time).RunAsync(view, work.Mtu, ct),
+            Ways = await new ConnectivityCheck(_programs, _settings, work.Space, _time).RunAsync(view, work.Mtu, ct),
         };
     }
 
@@ -330,7 +333,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             Describe(before => before with { PublicKey = key });
         if (_saved.Load() is not { } view
-            || File.Exists((await RouterSpace.FindAsync(_programs, _settings.HostSpace, ct)).Path))
+            || File.Exists((await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct)).Path))
             return;
         lock (_gate)
             if (_wishes.View.Self == 0)

@@ -1,3 +1,4 @@
+using Orchestrator.Networking.Dns;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Networking;
@@ -38,7 +39,7 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>Between two looks at what others may have changed on the host.</summary>
     public TimeSpan Look { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>A <see cref="NameTable"/>; several daemons of a machine do not meet.</summary>
+    /// <summary>A <see cref="DnsTable"/>; several daemons of a machine do not meet.</summary>
     internal string NamesFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
 
     /// <summary>All that networks keep on the disk.</summary>

@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Model;
+using Orchestrator.Networking.Dns;
 
 namespace Orchestrator.Networking;
 

@@ -4,6 +4,7 @@ using Orchestrator.Agents.Joining;
 using Orchestrator.Agents.Sessions;
 using Orchestrator.Model;
 using Orchestrator.Networking;
+using Orchestrator.Networking.DockerPlugin;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents.Guests;

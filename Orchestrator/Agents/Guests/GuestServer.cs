@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Networking;
+using Orchestrator.Networking.DockerPlugin;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Agents.Guests;

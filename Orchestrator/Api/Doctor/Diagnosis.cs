@@ -28,7 +28,7 @@ public static class Diagnosis
         .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],
         OfEngine(facts.Engine),
         .. OfKernel(facts),
-        .. facts.Networks is { } networks ? WayDiagnosis.Of(networks) : [],
+        .. facts.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
     ];
 
     public static ImmutableArray<Finding> Of(DiskFacts disk) =>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Mapping;
 using Orchestrator.Model;
 using Orchestrator.Store;
 

@@ -12,14 +12,14 @@ internal static class RequestBody
     /// <summary>Bytes; the largest config of 1 MB is 1.4 MB as base64.</summary>
     public const int Limit = 4 * 1024 * 1024;
 
-    /// <summary>Bytes; what is longer needs a place among <see cref="BodyPlaces"/> to be kept in memory.</summary>
+    /// <summary>Bytes; a longer body needs a permit from <see cref="RequestBodyLimiter"/>.</summary>
     public const int Small = 64 * 1024;
 
     public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type) where T : class
     {
         if (http.Request.ContentLength > Limit)
             throw TooLarge();
-        using var place = http.Features.GetRequiredFeature<BodyPlaces>().None();
+        using var place = http.Features.GetRequiredFeature<RequestBodyLimiter>().None();
         var reader = http.Request.BodyReader;
         while (true)
         {

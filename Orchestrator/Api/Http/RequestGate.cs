@@ -2,13 +2,14 @@ using System.Diagnostics;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Api.Validation;
+using Orchestrator.Api.Common;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Api.Http;
 
 /// <summary>What is the same for every request: headers, the version in the path, errors as answers.</summary>
-internal sealed partial class RequestGate(RequestDelegate next, ApiContext context, BodyPlaces bodies, ILogger logger)
+internal sealed partial class RequestGate(
+    RequestDelegate next, ApiContext context, RequestBodyLimiter bodies, ILogger logger)
 {
     private readonly string _server = $"swarmnet/{context.Node.Engine.DaemonVersion} (linux)";
 

@@ -1,4 +1,4 @@
-using Orchestrator.Api.Mapping;
+using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Store;
 

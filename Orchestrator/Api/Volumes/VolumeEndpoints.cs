@@ -1,11 +1,9 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
-using Orchestrator.Api.Lookup;
-using Orchestrator.Api.Validation;
-using Orchestrator.Api.Writes;
 using Orchestrator.Model;
 using Orchestrator.Store;
 

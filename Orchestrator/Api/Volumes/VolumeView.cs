@@ -1,6 +1,6 @@
 using Orchestrator.Allocation.Volumes;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Mapping;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Store;

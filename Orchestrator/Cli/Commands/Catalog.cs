@@ -1,5 +1,20 @@
+using Orchestrator.Cli.Commands.Backups;
+using Orchestrator.Cli.Commands.Doctor;
+using Orchestrator.Cli.Commands.Events;
+using Orchestrator.Cli.Commands.Images;
+using Orchestrator.Cli.Commands.Info;
+using Orchestrator.Cli.Commands.Networks;
+using Orchestrator.Cli.Commands.Nodes;
+using Orchestrator.Cli.Commands.Placements;
+using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Stacks;
+using Orchestrator.Cli.Commands.Swarm;
+using Orchestrator.Cli.Commands.Tasks;
+using Orchestrator.Cli.Commands.Tokens;
 using Orchestrator.Cli.Commands.Volumes;
+using Orchestrator.Cli.Commands.Webhooks;
+using Orchestrator.Cli.Completion;
 
 namespace Orchestrator.Cli.Commands;
 
@@ -42,7 +57,7 @@ internal static class Catalog
                     new("wait", "Wait for the end of a job") { Build = ServiceWait.Build },
                     new("rm", "Remove services") { Aliases = ["remove"], Build = ServiceRemove.Build },
                     new("logs", "Show the logs of a service or a task") { Build = ServiceLogs.Build },
-                    new("hook", "Let others give a service new images") { Build = ServiceHookCommand.Build },
+                    new("hook", "Let others give a service new images") { Build = DeployWebhookCommand.Build },
                 ],
             },
             new("network", "Manage networks")
@@ -89,12 +104,12 @@ internal static class Catalog
             {
                 Children =
                 [
-                    new("create", "Create a hook") { Build = HookCreate.Build },
-                    new("ls", "List the hooks") { Aliases = ["list"], Build = HookListCommand.Build },
-                    new("inspect", "Show everything about hooks") { Build = HookCommands.BuildInspect },
-                    new("deliveries", "Show what became of the last events") { Build = HookDeliveries.Build },
-                    new("redeliver", "Send events once more") { Build = HookDeliveries.BuildRedeliver },
-                    new("rm", "Remove hooks") { Aliases = ["remove"], Build = HookCommands.BuildRemove },
+                    new("create", "Create a hook") { Build = EventWebhookCreate.Build },
+                    new("ls", "List the hooks") { Aliases = ["list"], Build = EventWebhookListCommand.Build },
+                    new("inspect", "Show everything about hooks") { Build = EventWebhookCommands.BuildInspect },
+                    new("deliveries", "Show what became of the last events") { Build = EventWebhookDeliveries.Build },
+                    new("redeliver", "Send events once more") { Build = EventWebhookDeliveries.BuildRedeliver },
+                    new("rm", "Remove hooks") { Aliases = ["remove"], Build = EventWebhookCommands.BuildRemove },
                 ],
             },
             new("swarm", "The words of docker swarm, for the commands above")
@@ -114,7 +129,7 @@ internal static class Catalog
                     new("node", "Explain what a node takes and refuses") { Build = ExplainCommands.BuildNode },
                 ],
             },
-            new("ui", "Open the page of the cluster in a browser") { Build = PageCommand.Build },
+            new("ui", "Open the page of the cluster in a browser") { Build = WebUiCommand.Build },
             new("top", "Show what running tasks use") { Build = TopCommand.Build },
             new("login", "Keep credentials for a registry of images") { Build = RegistryLogin.BuildLogin },
             new("logout", "Forget credentials for a registry of images") { Build = RegistryLogin.BuildLogout },

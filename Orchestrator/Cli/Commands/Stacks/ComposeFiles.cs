@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Compose;
 
 namespace Orchestrator.Cli.Commands.Stacks;

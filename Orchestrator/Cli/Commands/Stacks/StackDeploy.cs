@@ -1,3 +1,4 @@
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Convergence;
 
 namespace Orchestrator.Cli.Commands.Stacks;

@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Stacks;

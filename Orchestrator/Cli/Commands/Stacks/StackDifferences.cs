@@ -1,4 +1,6 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Placements;
+using Orchestrator.Cli.Commands.Services;
 
 namespace Orchestrator.Cli.Commands.Stacks;
 

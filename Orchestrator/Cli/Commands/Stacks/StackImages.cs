@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Specs;
 using Orchestrator.Registries;
 

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Compose;
 
 namespace Orchestrator.Cli.Commands.Stacks;

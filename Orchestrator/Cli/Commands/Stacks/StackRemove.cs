@@ -1,4 +1,5 @@
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Convergence;
 
 namespace Orchestrator.Cli.Commands.Stacks;

@@ -1,3 +1,5 @@
+using Orchestrator.Cli.Commands.Tasks;
+
 namespace Orchestrator.Cli.Commands.Stacks;
 
 internal static class StackTasks

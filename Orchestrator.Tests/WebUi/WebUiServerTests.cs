@@ -1,0 +1,269 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Configuration;
+using Orchestrator.Infrastructure;
+using Orchestrator.Model;
+using Orchestrator.Security;
+using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
+using Orchestrator.WebUi;
+
+namespace Orchestrator.Tests.WebUi;
+
+/// <summary>Who gets what from the page's address.</summary>
+public sealed class WebUiServerTests
+{
+    private ApiHost _host = null!;
+    private WebUiServer _server = null!;
+    private WebCertificate _certificate = null!;
+    private DirectoryInfo _directory = null!;
+    private HttpClient _client = null!;
+
+    [SetUp]
+    public Task StartAsync() => StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Loopback, 0) });
+
+    [TearDown]
+    public async Task EndAsync()
+    {
+        _client.Dispose();
+        await _server.DisposeAsync();
+        _certificate.Dispose();
+        await _host.DisposeAsync();
+        _directory.Delete(recursive: true);
+    }
+
+    [TestCase("/session")]
+    [TestCase("/api/nodes")]
+    [TestCase("/api/swarmnet/v1/watch")]
+    public async Task Nobody_gets_data_without_a_token(string path)
+    {
+        Assert.That((int)(await SendAsync(path, token: null)).StatusCode, Is.EqualTo(401));
+        Assert.That((int)(await SendAsync(path, AccessToken.Create(Orchestrator.Primitives.IdSource.Secure).Reveal())).StatusCode,
+            Is.EqualTo(401));
+    }
+
+    [TestCase("/")]
+    [TestCase("/services/web")]
+    [TestCase("/index.html")]
+    public async Task Nobody_gets_the_page_either_but_is_told_where_to_get_a_token(string path)
+    {
+        var answer = await SendAsync(path, token: null);
+        Assert.That((int)answer.StatusCode, Is.EqualTo(401));
+        Assert.That(answer.Content.Headers.ContentType!.MediaType, Is.EqualTo("text/html"));
+        Assert.That(await answer.Content.ReadAsStringAsync(), Does.Contain("signin.js"));
+    }
+
+    [Test]
+    public async Task A_token_opens_the_page_until_it_is_revoked()
+    {
+        var token = await TokenAsync();
+        Assert.That(JsonNode.Parse(await (await SendAsync("/api/nodes", token)).Content.ReadAsStringAsync())!.AsArray(), Has.Count.EqualTo(1));
+        var session = await SendAsync("/session", token, HttpMethod.Post);
+        var cookie = session.Headers.GetValues("Set-Cookie").Single();
+        Assert.That(cookie, Does.Contain("httponly").IgnoreCase.And.Contain("samesite=strict").IgnoreCase);
+        Assert.That(cookie, Does.Not.Contain(token.Split('.')[1]), "other ports of the host are sent the cookie");
+        Assert.That((int)(await SendAsync("/", token: null, cookie: cookie.Split(';')[0])).StatusCode, Is.EqualTo(200));
+
+        Assert.That((await _host.SendAsync("DELETE", $"/swarmnet/v1/page/tokens/{token.Split('.')[0]}")).Status, Is.EqualTo(204));
+        Assert.That((int)(await SendAsync("/api/nodes", token)).StatusCode, Is.EqualTo(401));
+        Assert.That((int)(await SendAsync("/", token: null, cookie: cookie.Split(';')[0])).StatusCode, Is.EqualTo(401));
+    }
+
+    [Test]
+    public async Task A_token_ends()
+    {
+        var token = await TokenAsync();
+        await _host.ApplyAsync(Change.Update(_host.State.PageTokens.Values.Single() with { ExpiresAt = DateTimeOffset.UnixEpoch }));
+        Assert.That((int)(await SendAsync("/api/nodes", token)).StatusCode, Is.EqualTo(401));
+        await TokenAsync();
+        Assert.That(_host.State.PageTokens, Has.Count.EqualTo(1), "what has ended is forgotten");
+    }
+
+    /// <summary>With these a host could join, or the state could be taken away.</summary>
+    [TestCase("/api/swarm")]
+    [TestCase("/api/v1.41/swarm")]
+    [TestCase("/api//swarm")]
+    [TestCase("/api/swarm/unlockkey")]
+    [TestCase("/api/metrics")]
+    public async Task The_page_reads_nothing_that_it_does_not_show(string path) =>
+        Assert.That((int)(await SendAsync(path, await TokenAsync())).StatusCode, Is.EqualTo(403));
+
+    [Test]
+    public async Task Changes_go_by_commands_alone_and_not_by_all_of_them()
+    {
+        var token = await TokenAsync();
+        Assert.That((int)(await SendAsync("/api/services/create", token, HttpMethod.Post, "{}")).StatusCode, Is.EqualTo(403));
+        var refused = await SendAsync("/run", token, HttpMethod.Post, """{"Arguments":["leave","--force"]}""");
+        Assert.That((int)refused.StatusCode, Is.EqualTo(400));
+        var mistake = await SendAsync("/run", token, HttpMethod.Post, """{"Arguments":["service","scale","web"]}""");
+        Assert.That(await mistake.Content.ReadAsStringAsync(), Does.Contain("\"Error\":").And.Contain("\"ExitCode\":2"));
+    }
+
+    [TestCase("""{"Arguments":["service","scale",null]}""", "Arguments: each has to be a text")]
+    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":"","./a":""}}""", "Files: './a' is no path")]
+    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":null}}""", "Files: 'a' is no path, has no content")]
+    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":"%"}}""", "Files")]
+    public async Task A_command_that_makes_no_sense_is_refused(string command, string why)
+    {
+        var refused = await SendAsync("/run", await TokenAsync(), HttpMethod.Post, command);
+        Assert.That((int)refused.StatusCode, Is.EqualTo(400));
+        Assert.That(await refused.Content.ReadAsStringAsync(), Does.Contain(why));
+    }
+
+    [Test]
+    public async Task Who_may_only_look_changes_nothing()
+    {
+        var token = await TokenAsync("""{"LooksOnly":true}""");
+        Assert.That((int)(await SendAsync("/api/services", token)).StatusCode, Is.EqualTo(200));
+        var refused = await SendAsync("/run", token, HttpMethod.Post, """{"Arguments":["service","scale","web=0"]}""");
+        Assert.That((int)refused.StatusCode, Is.EqualTo(403));
+    }
+
+    [TestCase("evil.example", 421)]
+    [TestCase("localhost", 200)]
+    [TestCase("manager1:2378", 200)]
+    [TestCase("[::1]:2378", 200)]
+    public async Task A_name_that_is_made_to_point_here_gets_nothing(string host, int status) =>
+        Assert.That((int)(await SendAsync("/session", await TokenAsync(), host: host)).StatusCode, Is.EqualTo(status));
+
+    [TestCase("http://evil.example", 403)]
+    [TestCase("null", 403)]
+    [TestCase("http://localhost:1", 403)]
+    [TestCase("file:///x", 403)]
+    [TestCase("x:///", 403)]
+    [TestCase("http://localhost", 200)]
+    public async Task Pages_of_other_sites_get_nothing(string origin, int status) => Assert.That(
+        (int)(await SendAsync("/session", await TokenAsync(), host: "localhost", origin: origin)).StatusCode, Is.EqualTo(status));
+
+    [Test]
+    public async Task Whoever_watches_sees_everything_and_then_each_change()
+    {
+        using var limit = new CancellationTokenSource(ApiHost.Patience);
+        using var request = Request("/api/swarmnet/v1/watch", await TokenAsync());
+        using var answer = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+        using var events = new StreamReader(await answer.Content.ReadAsStreamAsync(limit.Token));
+        var whole = await NextAsync(events, limit.Token);
+        Assert.That(((bool)whole["Whole"]!, whole["Nodes"]!.AsArray().Count, whole["Tasks"]!.AsArray().Count), Is.EqualTo((true, 1, 0)));
+
+        var service = await _host.CreateServiceAsync("web", replicas: 2);
+        var task = await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value);
+        JsonNode? told = null, row = null;
+        while (row is null)
+        {
+            var news = await NextAsync(events, limit.Token);
+            Assert.That((bool)news["Whole"]!, Is.False);
+            (told, row) = (news["Services"]?[0], news["Tasks"]?[0]);
+        }
+        Assert.That(((string?)row["ID"], (string?)row["Name"], (string?)row["State"]), Is.EqualTo((task.Id.Value, "web.1", "running")));
+        Assert.That((int)told!["ServiceStatus"]!["RunningTasks"]!, Is.EqualTo(1));
+
+        await _host.ApplyAsync(Change.Delete(_host.State.Task(task.Id)!));
+        var gone = await NextAsync(events, limit.Token);
+        Assert.That((string?)gone["Gone"]![0], Is.EqualTo($"tasks/{task.Id}"));
+        Assert.That((int)gone["Services"]![0]!["ServiceStatus"]!["RunningTasks"]!, Is.Zero);
+    }
+
+    [Test]
+    public async Task Whoever_watches_hears_which_lists_are_other_ones()
+    {
+        using var limit = new CancellationTokenSource(ApiHost.Patience);
+        using var request = Request("/api/swarmnet/v1/watch", await TokenAsync());
+        using var answer = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+        using var events = new StreamReader(await answer.Content.ReadAsStreamAsync(limit.Token));
+        await NextAsync(events, limit.Token);
+        Assert.That((await _host.PostAsync("/configs/create", """{"Name":"site","Data":"YQ=="}""")).Status, Is.EqualTo(201));
+        Assert.That((await NextAsync(events, limit.Token))["Lists"]!.ToJsonString(), Is.EqualTo("[\"config\"]"));
+    }
+
+    [Test]
+    public async Task The_page_hears_which_commands_it_may_run()
+    {
+        Assert.That(await CommandsAsync("{}"), Does.Contain("service scale").And.Contain("stack deploy"));
+        Assert.That(await CommandsAsync("""{"LooksOnly":true}"""), Is.Empty);
+    }
+
+    [Test]
+    public async Task Other_hosts_are_served_with_a_certificate_whose_fingerprint_is_told()
+    {
+        await EndAsync();
+        await StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
+        var made = (await _host.PostAsync("/swarmnet/v1/page/tokens", "{}")).Json;
+        var address = new Uri((string)made["Address"]!);
+        Assert.That((address.Scheme, address.Host), Is.EqualTo(("https", "manager1")));
+        var told = ((string)made["Fingerprint"]!).Replace(":", "", StringComparison.Ordinal);
+        using var browser = new HttpClient(new SocketsHttpHandler
+        {
+            SslOptions =
+            {
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    certificate!.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256) == told,
+            },
+        });
+        var answer = await browser.GetAsync(new UriBuilder(address) { Host = "127.0.0.1", Fragment = "" }.Uri);
+        Assert.That((int)answer.StatusCode, Is.EqualTo(401));
+    }
+
+    private async Task StartAsync(DaemonOptions options)
+    {
+        _host = await ApiHost.StartManagerAsync();
+        _directory = Directory.CreateTempSubdirectory("swarmnet-page-");
+        _certificate = WebCertificate.OfOurOwn(
+            Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
+        _server = await WebUiServer.StartAsync(
+            new HostContext(options with { SocketPath = "/none" }, TimeProvider.System, NullLoggerFactory.Instance), _host.Context, _certificate);
+        _client = new HttpClient(new SocketsHttpHandler { UseCookies = false })
+        {
+            BaseAddress = new Uri(_host.Context.Page!.Address), Timeout = ApiHost.Patience,
+        };
+    }
+
+    /// <summary>What follows <c>#token=</c> in the address that people get.</summary>
+    private async Task<string> TokenAsync(string request = "{}")
+    {
+        var made = await _host.PostAsync("/swarmnet/v1/page/tokens", request);
+        Assert.That(made.Status, Is.EqualTo(201), made.Body);
+        return ((string)made.Json["Address"]!).Split("#token=")[1];
+    }
+
+    /// <param name="request">for a token</param>
+    private async Task<string[]> CommandsAsync(string request)
+    {
+        var session = await SendAsync("/session", await TokenAsync(request));
+        var told = JsonNode.Parse(await session.Content.ReadAsStringAsync())!["Commands"]!.AsArray();
+        return [.. told.Select(command => (string)command!)];
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(
+        string path, string? token, HttpMethod? method = null, string? body = null, string? host = null,
+        string? origin = null, string? cookie = null)
+    {
+        using var request = Request(path, token);
+        request.Method = method ?? HttpMethod.Get;
+        request.Headers.Host = host;
+        if (origin is not null)
+            request.Headers.Add("Origin", origin);
+        if (cookie is not null)
+            request.Headers.Add("Cookie", cookie);
+        if (body is not null)
+            request.Content = new StringContent(body, Encoding.UTF8, "application/json");
+        return await _client.SendAsync(request);
+    }
+
+    private static HttpRequestMessage Request(string path, string? token)
+    {
+        var request = new HttpRequestMessage(HttpMethod.Get, path);
+        if (token is not null)
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        return request;
+    }
+
+    private static async Task<JsonNode> NextAsync(StreamReader events, CancellationToken ct)
+    {
+        while (true)
+            if (await events.ReadLineAsync(ct) is { } line && line.StartsWith("data: ", StringComparison.Ordinal))
+                return JsonNode.Parse(line["data: ".Length..])!;
+    }
+}

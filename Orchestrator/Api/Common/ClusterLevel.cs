@@ -1,0 +1,45 @@
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Common;
+
+/// <summary>
+/// Refuses what an older manager could not read, while there is one. See <see cref="StateSnapshot.Level"/>.
+/// </summary>
+internal static class ClusterLevel
+{
+    /// <param name="format">that the change needs, see <see cref="Formats"/></param>
+    /// <param name="what">is refused, in the plural: <c>networks</c></param>
+    /// <exception cref="ApiException">the managers do not write that format yet; says because of which one</exception>
+    public static void Require(ManagerContext manager, int format, string what)
+    {
+        var state = manager.Store.Current;
+        if (state.Level < format)
+            throw ApiException.Unavailable(
+                $"{what} are not available yet: {WhyNot(manager.Group.Status, format, state)}");
+    }
+
+    private static string WhyNot(GroupStatus group, int format, StateSnapshot state)
+    {
+        var older = group.Members.Where(member => member.Format > 0 && member.Format < format).ToArray();
+        var unknown = group.Members.Where(member => member.Format == 0).ToArray();
+        return (older, unknown) switch
+        {
+            ([_], _) => $"{Names(older, state)} runs an older version of swarmnet; upgrade it, then this works by "
+                + "itself",
+            ([_, ..], _) => $"{Names(older, state)} run an older version of swarmnet; upgrade them, then this works by "
+                + "itself",
+            (_, [_, ..]) => $"{Names(unknown, state)} cannot be reached, and may run an older version of swarmnet; "
+                + "bring back what is away, with this version, or demote it, then this works by itself",
+            _ => "all managers run a version that has them, and are changing over; try again in a moment",
+        };
+    }
+
+    /// <summary><c>manager host2 (node ID)</c></summary>
+    private static string Names(GroupMember[] members, StateSnapshot state) =>
+        (members.Length == 1 ? "manager " : "managers ")
+        + string.Join(", ", members.Select(member => Name(member.Node, state)).Order(StringComparer.Ordinal));
+
+    private static string Name(NodeId id, StateSnapshot state) =>
+        state.Node(id)?.Description.Hostname is { Length: > 0 } host ? $"{host} (node {id})" : $"node {id}";
+}

@@ -1,0 +1,28 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Api.Doctor;
+
+/// <summary>How soon the cluster notices that a host is lost. Pure.</summary>
+internal static class HeartbeatDiagnosis
+{
+    /// <summary>
+    /// Nothing unless the heartbeat is that of earlier versions: a cluster keeps it until somebody changes it.
+    /// </summary>
+    public static IEnumerable<Finding> Of(Cluster? cluster)
+    {
+        if (cluster is null || cluster.Spec.HeartbeatPeriod != Defaults.HeartbeatPeriod
+            || cluster.Spec.Labels.ContainsKey(LabelNames.DownAfter))
+            yield break;
+        var now = SilenceLimits.Of(cluster.Spec, nodes: 0).Down;
+        var then = Defaults.NewHeartbeatPeriod * Defaults.HeartbeatGrace;
+        yield return new Finding(Severity.Warn, "heartbeat",
+            $"a lost host is noticed after {now.TotalSeconds:0} s, as in clusters of earlier versions",
+            $"its tasks are away for that long; new clusters notice it after {then.TotalSeconds:0} s",
+            $"swarmnet update --dispatcher-heartbeat {Text(Defaults.NewHeartbeatPeriod)}, "
+            + $"or to keep it as it is: swarmnet update --down-after {Text(now)}");
+    }
+
+    private static string Text(TimeSpan time) => DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);
+}

@@ -1,0 +1,81 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Registries;
+
+namespace Orchestrator.Api.Images;
+
+/// <summary>Questions to registries of images, which this daemon asks itself: a manager needs no engine.</summary>
+internal sealed class ImageEndpoints(ApiContext context)
+{
+    private const string Suffix = "/json";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/distribution/{**name}", FindAsync);
+        routes.MapPost("/auth", LoginAsync);
+    }
+
+    /// <summary>
+    /// Clients ask before they create or change a service, and write the digest behind the tag. Whatever is refused
+    /// here leaves the tag alone: each node asks for it then.
+    /// </summary>
+    private async Task FindAsync(HttpContext http)
+    {
+        if (!context.RequireManager().Store.Current.Nodes.Values.Any(node => node.Description.RunsImages))
+            throw ApiException.NotImplemented("the nodes of this cluster run programs of their own, not images");
+        var name = http.RouteText("name");
+        if (!name.EndsWith(Suffix, StringComparison.Ordinal))
+            throw ApiException.Missing("page not found");
+        if (!ImageName.TryParse(name[..^Suffix.Length], out var image))
+            throw ApiException.Bad($"invalid reference format: '{name[..^Suffix.Length]}' is no name of an image that "
+                + "a registry could have");
+        var found = await AskAsync(() =>
+            context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
+        await Respond.JsonAsync(http, new DistributionDto
+        {
+            Descriptor = new DescriptorDto { MediaType = found.MediaType, Digest = found.Digest, Size = found.Size },
+            Platforms =
+            [
+                .. found.Platforms.Select(platform => new ImagePlatformDto
+                {
+                    Architecture = platform.Architecture,
+                    Os = platform.Os,
+                    Variant = platform.Variant.Length == 0 ? null : platform.Variant,
+                }),
+            ],
+        }, WireJson.Default.DistributionDto);
+    }
+
+    private async Task LoginAsync(HttpContext http)
+    {
+        var credentials = await RequestBody.ReadAsync(http, CredentialsJson.Default.RegistryCredentials);
+        var registry = string.IsNullOrEmpty(credentials.Server)
+            ? ImageName.DockerHub
+            : RegistryCredentials.HostOf(credentials.Server);
+        if (!ImageName.IsRegistry(registry))
+            throw ApiException.Bad($"serveraddress: '{registry}' is no host of a registry");
+        await AskAsync(async () =>
+        {
+            await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
+            return true;
+        });
+        await Respond.JsonAsync(
+            http, new LoginResponseDto { Status = "Login Succeeded" }, WireJson.Default.LoginResponseDto);
+    }
+
+    /// <summary>A refusal keeps the registry's status; a registry that does not answer is docker's 500.</summary>
+    private static async Task<T> AskAsync<T>(Func<Task<T>> ask)
+    {
+        try
+        {
+            return await ask();
+        }
+        catch (RegistryException e)
+        {
+            throw new ApiException(e.Status is >= 400 and < 500 ? e.Status : 500, e.Message);
+        }
+    }
+}

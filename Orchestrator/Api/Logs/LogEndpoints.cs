@@ -1,0 +1,71 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+
+namespace Orchestrator.Api.Logs;
+
+internal sealed class LogEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        Answer("/services/{id}/logs", ServiceAsync);
+        Answer("/tasks/{id}/logs", TaskAsync);
+        Answer("/swarmnet/v1/stacks/{id}/logs", StackAsync);
+
+        void Answer(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> answer) => routes.MapGet(
+            path, http => context.WhileManagerAsync(http, (manager, ct) => answer(http, manager, ct)));
+    }
+
+    private static Task ServiceAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    {
+        var service = Lookups.Service(manager.Store.Current, http.RouteText("id"));
+        return ServicesAsync(http, manager, [service.Id], service.Spec.Template.Container.Tty, ct);
+    }
+
+    /// <summary>Lines of all services that the stack has now, in the order of time.</summary>
+    private static Task StackAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    {
+        var stack = http.RouteText("id");
+        ImmutableArray<ServiceId> services =
+        [
+            .. manager.Store.Current.Services.Values
+                .Where(service => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
+                .Select(service => service.Id),
+        ];
+        return services.IsEmpty
+            ? throw ApiException.Missing($"nothing found in stack: {stack}")
+            : ServicesAsync(http, manager, services, tty: false, ct);
+    }
+
+    private static Task ServicesAsync(
+        HttpContext http, ManagerContext manager, ImmutableArray<ServiceId> services, bool tty, CancellationToken ct)
+    {
+        var options = LogRequestReader.Options(http);
+        var log = new ServiceLog(manager, services, options) { Only = http.Argument("task") };
+        if (!options.Follow && !log.HasTasks)
+            throw ApiException.Missing($"no task here has the slot, the node, or the beginning of an id: {log.Only}");
+        return Response(http, manager, tty, options).SendAsync(log.ReadAsync(ct), ct);
+    }
+
+    private static Task TaskAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    {
+        var state = manager.Store.Current;
+        var task = Lookups.Task(state, http.RouteText("id"));
+        var options = LogRequestReader.Options(http);
+        return Response(http, manager, state.SpecOf(task).Template.Container.Tty, options)
+            .SendAsync(manager.Logs.ReadAsync([task], options, ct), ct);
+    }
+
+    private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)
+    {
+        var shape = new LogShape(!tty, http.Flag("timestamps"), http.Flag("details"));
+        var search = LogSearch.Of(http);
+        return tty && search is not null
+            ? throw ApiException.Bad("this log is the output of a terminal (--tty), which has no lines to search in")
+            : new LogResponse(http, manager.Store, shape, search, options.Follow);
+    }
+}

@@ -1,0 +1,120 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Services.Specs;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Networks;
+
+/// <summary>Networks of the cluster, and those that this node has of its own.</summary>
+internal sealed class NetworkEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/networks", ListAsync);
+        routes.MapGet("/networks/{id}", InspectAsync);
+        routes.MapPost("/networks/create", CreateAsync);
+        routes.MapPost("/networks/prune", PruneAsync);
+        routes.MapDelete("/networks/{id}", RemoveAsync);
+        routes.MapPost("/networks/{id}/connect", http => throw NoContainers(http, "connect"));
+        routes.MapPost("/networks/{id}/disconnect", http => throw NoContainers(http, "disconnect"));
+    }
+
+    /// <summary>Those of the cluster are known to managers.</summary>
+    private async Task ListAsync(HttpContext http)
+    {
+        var local = context.Node.Networks is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
+        IReadOnlyList<NetworkDto> list = [.. NetworkList.Find(context.Manager?.Store.Current, local, http)];
+        await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
+    }
+
+    private async Task InspectAsync(HttpContext http)
+    {
+        var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
+        var network = PredefinedNetworks.Find(name, scope)
+            ?? (scope == PredefinedNetworks.SwarmScope ? null : await FindLocalAsync(name, http.RequestAborted))
+            ?? OfCluster(http, name, scope);
+        await Respond.JsonAsync(http, network, WireJson.Default.NetworkDto);
+    }
+
+    /// <summary>One that this node's engine has of its own, unless the cluster has one of that name.</summary>
+    private async Task<NetworkDto?> FindLocalAsync(string text, CancellationToken ct)
+    {
+        if (context.Node.Networks is not { } engine
+            || (context.Manager is { } manager && Lookups.HasNetwork(manager.Store.Current, text)))
+            return null;
+        return (await engine.ListAsync(ct)).FirstOrDefault(network => network.Name == text
+            || (text.Length >= PredefinedNetworks.ShortId && network.Id.StartsWith(text, StringComparison.Ordinal)));
+    }
+
+    private NetworkDto OfCluster(HttpContext http, string name, string scope)
+    {
+        if (scope == PredefinedNetworks.LocalScope)
+            throw ApiException.Missing($"network {name} not found in the scope {scope}");
+        var state = context.RequireManager().Store.Current;
+        return NetworkMapper.Write(
+            state, Lookups.Network(state, name), context.Node.Status.NodeId, http.Flag("verbose"));
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var network = await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto);
+        var created = context.Node.Networks is { } engine && NetworkMapper.IsOfOneEngine(network)
+            ? await CreateLocalAsync(engine, network, http.RequestAborted)
+            : await CreateAsync(network, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
+    }
+
+    private async Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct)
+    {
+        var manager = context.RequireManager();
+        var spec = NetworkMapper.Read(network);
+        var id = await NetworkWrites.CreateAsync(manager, spec, ct);
+        var warning = SpecWarnings.Of(spec, manager.Store.Current);
+
+        // The caller's next command may be `docker run --network`.
+        if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } engine
+            && !await engine.WaitForAsync(id, manager.Time, ct))
+            warning += (warning.Length > 0 ? "; " : "")
+                + "this host's Docker engine does not have the network yet: run 'swarmnet doctor'";
+        return new NetworkCreateResponseDto { Id = id.Value, Warning = warning };
+    }
+
+    private Task<NetworkCreateResponseDto> CreateLocalAsync(
+        ILocalNetworks engine, NetworkCreateDto network, CancellationToken ct) =>
+        context.Manager is { } manager && Lookups.HasNetwork(manager.Store.Current, network.Name ?? "")
+            ? throw ApiException.Conflict($"network with name {network.Name} already exists")
+            : engine.CreateAsync(network, ct);
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var name = http.RouteText("id");
+        if (PredefinedNetworks.NameOf(name) is { } own)
+            throw new ApiException(
+                StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed");
+        if (await FindLocalAsync(name, http.RequestAborted) is { } local)
+            await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
+        else
+            await NetworkWrites.RemoveAsync(context.RequireManager(), name, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private async Task PruneAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var filter = new PruneFilter(
+            ListFilters.Of(http, "label", "label!", "until", "dangling"), manager.Time.GetUtcNow());
+        var removed = await NetworkWrites.PruneAsync(manager, filter.Fits, http.RequestAborted);
+        await Respond.JsonAsync(http, new NetworkPruneResponseDto { NetworksDeleted = Wire.OrNull(removed) },
+            WireJson.Default.NetworkPruneResponseDto);
+    }
+
+    private static ApiException NoContainers(HttpContext http, string verb) => ApiException.NotImplemented(
+        $"containers belong to the engine of their node, and swarmnet runs tasks of services only. Ask the engine: "
+        + $"docker -H unix:///var/run/docker.sock network {verb} {http.RouteText("id")} CONTAINER; a network of the "
+        + "cluster takes containers if it was created with --attachable");
+}

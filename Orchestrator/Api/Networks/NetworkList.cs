@@ -1,0 +1,59 @@
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Networks;
+
+/// <summary>The node's own networks and those of the cluster, by filters.</summary>
+internal static class NetworkList
+{
+    /// <param name="state">null on a node that is no manager</param>
+    /// <param name="local">that people made on this node's engine</param>
+    public static IEnumerable<NetworkDto> Find(
+        StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http)
+    {
+        var filters = ListFilters.Of(http, "name", "id", "driver", "scope", "type", "label", "dangling");
+        var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
+        return PredefinedNetworks.All
+            .Concat(state?.Networks.Values.Select(NetworkMapper.Write) ?? [])
+            .Concat(local)
+            .Where(network =>
+                Fits(names, network.Name)
+                && Fits(ids, network.Id)
+                && filters.Any("driver", driver => driver == network.Driver)
+                && filters.Any("scope", scope => scope == network.Scope)
+                && filters.Any("type", type => IsOfType(type, network))
+                && filters.Labels("label", network.Labels ?? StringMap.Empty)
+                && filters.Any("dangling", text => Flag(text) == IsUnused(state, network)));
+    }
+
+    /// <summary>A pattern that is none is taken as the text that it is.</summary>
+    private static Regex[] Patterns(IReadOnlyList<string> texts) =>
+    [
+        .. texts.Select(text =>
+            ClientPattern.TryParse(text, out _) ?? ClientPattern.TryParse(Regex.Escape(text), out _)!),
+    ];
+
+    private static bool Fits(Regex[] patterns, string text) =>
+        patterns.Length == 0 || patterns.Any(pattern => pattern.IsMatch(text));
+
+    private static bool IsOfType(string type, NetworkDto network) => type switch
+    {
+        "builtin" => NodeNetworks.Has(network.Name),
+        "custom" => !NodeNetworks.Has(network.Name),
+        _ => throw ApiException.Bad($"Invalid filter 'type={type}': need builtin or custom"),
+    };
+
+    private static bool IsUnused(StateSnapshot? state, NetworkDto network) =>
+        network.Scope == PredefinedNetworks.SwarmScope && !NetworkUsers.Any(state!, NetworkId.From(network.Id));
+
+    private static bool Flag(string text) => text switch
+    {
+        "1" or "true" => true,
+        "0" or "false" => false,
+        _ => throw ApiException.Bad($"Invalid filter 'dangling={text}': need true or false"),
+    };
+}

@@ -1,0 +1,23 @@
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Networks;
+
+/// <summary>Who has something on a network, and so keeps it.</summary>
+internal sealed record NetworkUsers(
+    ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers)
+{
+    /// <summary>In the order of their ids.</summary>
+    public static NetworkUsers Of(StateSnapshot state, NetworkId network)
+    {
+        var keys = new SortedSet<string>(
+            state.Claims.StartingWith(Claim.OnNetwork(network)).Select(claim => claim.Value), StringComparer.Ordinal);
+        return new NetworkUsers(Among(keys, state.Services), Among(keys, state.Tasks), Among(keys, state.Containers));
+    }
+
+    public static bool Any(StateSnapshot state, NetworkId network) =>
+        state.Claims.StartingWith(Claim.OnNetwork(network)).Any();
+
+    private static ImmutableArray<T> Among<T>(IEnumerable<string> keys, IReadOnlyDictionary<string, T> table) =>
+        [.. keys.Where(table.ContainsKey).Select(key => table[key])];
+}

@@ -1,0 +1,54 @@
+using Orchestrator.Allocation;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Services.Specs;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Networks;
+
+/// <summary>
+/// Refuses networks that could carry no task. Subnets are looked at where they are chosen: <see cref="Subnets"/>.
+/// </summary>
+internal static class NetworkValidator
+{
+    /// <summary>Drivers whose one network every node has already.</summary>
+    private static readonly string[] OnlyOnce = ["host", "null", "none"];
+
+    /// <exception cref="ApiException">says what is wrong and where</exception>
+    public static void Check(NetworkSpec spec)
+    {
+        if (NodeNetworks.Has(spec.Name) || spec.Name == "default")
+            throw ApiException.Conflict($"network with name {spec.Name} already exists: every node has one of its own");
+        SpecValidator.Name(spec.Name);
+        Texts.Labels("Labels", spec.Labels);
+        Texts.Labels("Options", spec.Options);
+        Driver(spec);
+        if (spec is { Ingress: true, Attachable: true })
+            throw ApiException.Bad("Ingress: an ingress network cannot be attachable");
+        if (spec is { Ingress: true, Internal: true })
+            throw ApiException.Bad("Ingress: an ingress network cannot be internal: clients come in through it");
+    }
+
+    private static void Driver(NetworkSpec spec)
+    {
+        Texts.Word("Driver", spec.Driver);
+        if (OnlyOnce.Contains(spec.Driver))
+            throw ApiException.Bad($"Driver: only one instance of \"{spec.Driver}\" network is allowed, and every node "
+                + "has it already");
+        if (spec.Driver == NetworkSpec.Overlay)
+        {
+            if (spec.ConfigFrom.Length > 0)
+                throw ApiException.Bad("ConfigFrom: an overlay network has its settings from the cluster: ConfigFrom "
+                    + "is for networks of the nodes' engines, as --scope swarm --driver macvlan");
+            return;
+        }
+        if (spec.Ingress)
+            throw ApiException.Bad(
+                $"Ingress: an ingress network has the driver {NetworkSpec.Overlay}, not {spec.Driver}");
+        if (spec.Ipv6 || !spec.Pools.IsEmpty)
+            throw ApiException.Bad($"IPAM.Config: addresses of a network of driver '{spec.Driver}' are given by each "
+                + "node's engine: make a configuration there (docker network create --config-only --subnet …), and "
+                + "name it with ConfigFrom");
+        if (spec.ConfigFrom.Length > 0)
+            Texts.Word("ConfigFrom.Network", spec.ConfigFrom);
+    }
+}

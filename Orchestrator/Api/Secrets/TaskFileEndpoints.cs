@@ -1,0 +1,62 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Secrets;
+
+/// <summary>Secrets, or configs.</summary>
+internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        var path = $"/{kind.Name}s";
+        routes.MapGet(path, ListAsync);
+        routes.MapPost($"{path}/create", CreateAsync);
+        routes.MapGet($"{path}/{{id}}", InspectAsync);
+        routes.MapPost($"{path}/{{id}}/update", UpdateAsync);
+        routes.MapDelete($"{path}/{{id}}", RemoveAsync);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager().Store.Current;
+        IReadOnlyList<TaskFileDto> list = [.. TaskFileList.Find(kind, state, http).Select(TaskFileMapper.Write)];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskFileDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var file = kind.Find(context.RequireManager().Store.Current, http.RouteText("id"));
+        return Respond.JsonAsync(http, TaskFileMapper.Write(file), WireJson.Default.TaskFileDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var file = await ReadAsync(http, FileId.From(manager.Ids.Next()));
+        await TaskFileWrites.CreateAsync(manager, kind, file, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, StatusCodes.Status201Created, new TaskFileCreateResponseDto { Id = file.Id.Value },
+            WireJson.Default.TaskFileCreateResponseDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var (name, version) = (http.RouteText("id"), http.ObjectVersion(kind.Name));
+        var wanted = await ReadAsync(http, FileId.From(name));
+        await TaskFileWrites.UpdateAsync(manager, kind, wanted, version, http.RequestAborted).ThenEmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await TaskFileWrites.RemoveAsync(context.RequireManager(), kind, http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private async Task<TaskFile> ReadAsync(HttpContext http, FileId id) =>
+        TaskFileMapper.Read(kind, id, await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto));
+}

@@ -1,0 +1,69 @@
+using System.Security.Cryptography;
+using Orchestrator.Allocation;
+using Orchestrator.Api.Common;
+using Orchestrator.Model;
+using Orchestrator.Orchestration;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Secrets;
+
+/// <summary>Creates and removes secrets and configs, and changes their labels.</summary>
+internal static class TaskFileWrites
+{
+    public static Task CreateAsync(ManagerContext manager, FileKind kind, TaskFile file, CancellationToken ct)
+    {
+        TaskFileValidator.Check(kind, file);
+        ClusterLevel.Require(manager, Formats.Secrets, $"{kind.Name}s");
+        var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+        return manager.UntilAcceptedAsync(state => FileVersions.Of(state, created).Any()
+            ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")
+            : [Change.Create(created)], ct);
+    }
+
+    /// <summary>
+    /// Clients that deploy a stack again send each file as it is: when nothing is new, it keeps its version.
+    /// </summary>
+    /// <param name="wanted">has for an id what the caller named: an id, a name or the beginning of an id</param>
+    /// <param name="version">as the caller last saw it</param>
+    public static Task UpdateAsync(
+        ManagerContext manager, FileKind kind, TaskFile wanted, ulong version, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+    {
+        var file = kind.Find(state, wanted.Id.Value);
+        if (!IsSame(file, wanted))
+            throw ApiException.Bad("only updates to Labels are allowed");
+        if (file.Meta.Version != version)
+            throw ApiException.OutOfSequence();
+        Texts.Labels("Labels", wanted.Labels, file.Labels);
+        return Relabelled(file, wanted.Labels, manager.Time.GetUtcNow());
+    }, ct);
+
+    /// <returns>nothing when it has these labels</returns>
+    public static IEnumerable<Change> Relabelled(
+        TaskFile file, ImmutableSortedDictionary<string, string> labels, DateTimeOffset now) =>
+        labels.SequenceEqual(file.Labels)
+            ? []
+            : [Change.Update(file with { Labels = labels, Meta = file.Meta.Touched(now) })];
+
+    /// <summary>With all that have had the name before.</summary>
+    public static Task RemoveAsync(ManagerContext manager, FileKind kind, string name, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var file = kind.Find(state, name);
+            TaskFile[] all = [.. FileVersions.Of(state, file)];
+            string[] users =
+            [
+                .. all.SelectMany(one => ServiceFiles.UsersOf(state, one)).Select(service => service.Spec.Name)
+                    .Distinct().Order(StringComparer.Ordinal),
+            ];
+            return users.Length == 0
+                ? all.Select(Change.Delete)
+                : throw ApiException.Bad($"{kind.Name} '{file.Name}' is in use by the following "
+                    + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}");
+        }, ct);
+
+    /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>
+    private static bool IsSame(TaskFile file, TaskFile wanted) => file.Name == wanted.Name
+        && (wanted.Data.IsEmpty || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
+        && (!wanted.IsTemplate || file.IsTemplate);
+}

@@ -1,0 +1,126 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Registries;
+
+namespace Orchestrator.Api.Services;
+
+/// <summary>
+/// Gives a service another version of its image, pinned to what the registry has under the tag at this moment. All else
+/// stays, and the service's own policy says how its tasks are replaced.
+/// </summary>
+internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registries)
+{
+    /// <param name="tag">empty: the one that the service has, asked for anew</param>
+    /// <param name="named">instead of a tag, an image of the same repository</param>
+    /// <exception cref="ApiException">it could not be done; the service is as it was</exception>
+    public async Task<ServiceHookAnswerDto> RunAsync(ServiceHook hook, string tag, string named, CancellationToken ct)
+    {
+        while (true)
+        {
+            var service = manager.Store.Current.Service(hook.ServiceId) ?? throw Gone(hook);
+            var before = service.Spec.Template.Container.Image;
+            var wanted = Wanted(service.Spec, tag, named);
+            var found = await ResolveAsync(service, wanted, mayStayOpen: tag.Length + named.Length > 0, ct);
+            var changed = found.Image != before;
+            // Whoever was overtaken asks again: the registry's answer may be older than the one that counts by now.
+            if (!changed || await ServiceWrites.ChangeAsync(
+                manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? With(spec, found) : null,
+                $"hook {hook.Id}", ct))
+                return new ServiceHookAnswerDto
+                {
+                    Service = service.Spec.Name, Image = found.Image, Changed = changed, Warning = found.Warning,
+                };
+        }
+    }
+
+    private static ApiException Gone(ServiceHook hook) =>
+        ApiException.Missing($"the service of hook {hook.Id} is gone");
+
+    private ImageName Wanted(ServiceSpec spec, string tag, string named)
+    {
+        var text = spec.Template.Container.Image;
+        if (!manager.Store.Current.Nodes.Values.Any(node => node.Description.RunsImages)
+            || !ImageName.TryParse(text, out var present))
+            throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is no image of a registry");
+        if (named.Length > 0)
+            return Named(present, tag, named);
+        if (tag.Length > 0)
+            return ImageName.TryParse($"{present.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
+                ? tagged
+                : throw ApiException.Bad($"tag: '{tag}' is no tag of an image");
+        return present.Tag.Length == 0 && present.Digest.Length > 0
+            ? throw ApiException.Conflict($"service {spec.Name} is fixed to {text}: say which tag it gets, ?tag=…")
+            : present.WithoutDigest;
+    }
+
+    private static ImageName Named(ImageName present, string tag, string named)
+    {
+        if (tag.Length > 0)
+            throw ApiException.Bad("tag and image exclude each other");
+        if (!ImageName.TryParse(named, out var other))
+            throw ApiException.Bad($"image: '{named}' is no name of an image");
+        return other.Registry == present.Registry && other.Path == present.Path ? other : throw ApiException.Bad(
+            $"image: '{named}' is not of {present.Name}, and this hook takes no other repository");
+    }
+
+    /// <param name="mayStayOpen">
+    /// another tag was named: if only its nodes can ask the registry, each asks for itself
+    /// </param>
+    private async Task<Resolved> ResolveAsync(
+        Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
+    {
+        // Images that somebody brings to the nodes have no digest of a registry by which they are found.
+        var nodesHaveIt = Pulling.Of(service.Spec) != PullPolicy.Always;
+        if (nodesHaveIt && !mayStayOpen)
+            throw ApiException.Conflict($"the nodes ask no registry for service {service.Spec.Name} (label "
+                + $"{LabelNames.Pull}): say which tag it gets, ?tag=…");
+        if (nodesHaveIt || wanted.Digest.Length > 0)
+            return new Resolved(wanted.Text);
+        var header = RegistryCredentials.HeaderFor(wanted.Text, service.RegistryAuth);
+        try
+        {
+            var image = await registries.FindAsync(wanted, RegistryCredentials.Read(header), ct);
+            return new Resolved(wanted.PinnedTo(image.Digest))
+            {
+                Platforms =
+                [
+                    .. image.Platforms.Select(platform => new Platform
+                    {
+                        Os = platform.Os, Architecture = platform.Condition ?? "",
+                    }).Distinct(),
+                ],
+            };
+        }
+        catch (RegistryException e) when (mayStayOpen && e.Status is 401 or 403)
+        {
+            return new Resolved(wanted.Text)
+            {
+                Warning = $"{wanted.Text} is not pinned: {e.Message}. Each node asks for the tag itself",
+            };
+        }
+        catch (RegistryException e)
+        {
+            throw new ApiException(502, $"service {service.Spec.Name} stays as it is: {e.Message}");
+        }
+    }
+
+    private static ServiceSpec With(ServiceSpec spec, Resolved found) => spec with
+    {
+        Template = spec.Template with
+        {
+            Container = spec.Template.Container with { Image = found.Image },
+            Placement = found.Platforms.IsEmpty && spec.Template.Placement is null
+                ? null
+                : (spec.Template.Placement ?? new Placement()) with { Platforms = found.Platforms },
+        },
+    };
+
+    private sealed record Resolved(string Image)
+    {
+        /// <summary>Empty: it may run anywhere, as far as is known.</summary>
+        public ImmutableArray<Platform> Platforms { get; init; } = [];
+
+        public string? Warning { get; init; }
+    }
+}

@@ -1,0 +1,56 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Services.Specs;
+
+namespace Orchestrator.Api.Services;
+
+/// <summary>What a service was, what it would become, and the ways back and on.</summary>
+internal sealed class RevisionEndpoints(ApiContext context)
+{
+    private const string Service = "/swarmnet/v1/services/{id}";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet($"{Service}/revisions", ListAsync);
+        routes.MapPost($"{Service}/changes", PlanAsync).OnlyReads();
+        routes.MapPost($"{Service}/rollback", RollBackAsync);
+        routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
+            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http));
+        routes.MapPost($"{Service}/abort", http => ServiceWrites.AbortAsync(
+            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http));
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager().Store.Current;
+        var service = Lookups.Service(state, http.RouteText("id"));
+        return Respond.JsonAsync(
+            http, RevisionMapper.Write(state, service), WireJson.Default.IReadOnlyListRevisionDto);
+    }
+
+    private async Task PlanAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var old = Lookups.Service(manager.Store.Current, http.RouteText("id"));
+        KeptDetails.Keep(body, old.Spec);
+        var spec = ServiceSpecMapper.Read(body);
+        var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
+        await Respond.JsonAsync(
+            http, RevisionMapper.Write(state, old, next, SpecWarnings.Of(spec, manager.Store.Current)),
+            WireJson.Default.ServiceChangeDto);
+    }
+
+    private async Task RollBackAsync(HttpContext http)
+    {
+        var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: need the number of a revision");
+        await ServiceWrites.RollBackAsync(context.RequireManager(), Target(http), number, http.RequestAborted)
+            .ThenEmptyAsync(http);
+    }
+
+    private static ServiceVersion Target(HttpContext http) => new(http.RouteText("id"), http.ObjectVersion("service"));
+}

@@ -1,0 +1,106 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Images;
+using Orchestrator.Api.Services.Specs;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Services;
+
+internal sealed class ServiceEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/services", ListAsync);
+        routes.MapPost("/services/create", CreateAsync);
+        routes.MapGet("/services/{id}", InspectAsync);
+        routes.MapPost("/services/{id}/update", UpdateAsync);
+        routes.MapDelete("/services/{id}", RemoveAsync);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var (state, now) = (manager.Store.Current, manager.Time.GetUtcNow());
+        var withStatus = http.Flag("status");
+        var defaults = http.Flag("insertDefaults");
+        IReadOnlyList<ServiceDto> list =
+        [
+            .. ServiceList.Find(state, http).Select(service =>
+            {
+                var dto = ServiceMapper.Write(state, service, defaults, now);
+                dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
+                return dto;
+            }),
+        ];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var (state, now) = (manager.Store.Current, manager.Time.GetUtcNow());
+        var service = Lookups.Service(state, http.RouteText("id"));
+        var dto = ServiceMapper.Write(state, service, http.Flag("insertDefaults"), now);
+        return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
+        var before = manager.Store.Current;
+        var id = await ServiceWrites.CreateAsync(manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
+        await Respond.JsonAsync(http, StatusCodes.Status201Created,
+            new ServiceCreateResponseDto { Id = id.Value, Warnings = SpecWarnings.Of(spec, before) },
+            WireJson.Default.ServiceCreateResponseDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
+        RequireKnown(http.Argument("registryAuthFrom"), "registryAuthFrom", "spec", "previous-spec");
+        RequireKnown(http.Argument("rollback"), "rollback", "previous", "none");
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var answer = new ServiceUpdateResponseDto();
+        if (http.Argument("rollback") == "previous")
+        {
+            await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
+        }
+        else
+        {
+            KeptDetails.Keep(body, Lookups.Service(manager.Store.Current, target.Name).Spec);
+            var spec = ServiceSpecMapper.Read(body);
+            var before = manager.Store.Current;
+            await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http), http.RequestAborted);
+            answer.Warnings = SpecWarnings.Of(spec, before);
+        }
+        await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await ServiceWrites.RemoveAsync(context.RequireManager(), http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    /// <summary>What the request says of credentials; when it says nothing, those that are stored stay.</summary>
+    private static Func<Service, string> RegistryAuth(HttpContext http)
+    {
+        if (RegistryHeader.Text(http) is { } header)
+            return _ => header;
+        return http.Argument("registryAuthFrom") == "previous-spec"
+            ? service => service.PreviousRegistryAuth
+            : service => service.RegistryAuth;
+    }
+
+    private static void RequireKnown(string value, string name, params ReadOnlySpan<string> known)
+    {
+        if (value.Length > 0 && !known.Contains(value))
+            throw ApiException.Bad($"unrecognized {name} parameter: '{value}'");
+    }
+}

@@ -1,0 +1,236 @@
+using Orchestrator.Allocation;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Services.Specs;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Orchestration;
+using Orchestrator.Primitives;
+using Orchestrator.Scheduling.Explaining;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Services;
+
+/// <summary>Creates, changes and removes services.</summary>
+internal static class ServiceWrites
+{
+    public static async Task<ServiceId> CreateAsync(
+        ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
+    {
+        var service = New(manager, spec, registryAuth);
+        await manager.UntilAcceptedAsync(state => Creation(state, service), ct);
+        return service.Id;
+    }
+
+    /// <summary>
+    /// Where the tasks of such a service would go; refused as its creation would be, and nothing is written.
+    /// </summary>
+    public static PlacementPlan Plan(ManagerContext manager, ServiceSpec spec)
+    {
+        var service = New(manager, spec, "");
+        var transaction = Transaction.Of([.. Creation(manager.Store.Current, service)]);
+        var state = StateStore.After(manager.Store.Current, transaction, out var refusal);
+        Invariant.Require(refusal is null, $"nothing refuses a new service, but {refusal?.Kind} {refusal?.Subject}");
+        return PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow());
+    }
+
+    private static Service New(ManagerContext manager, ServiceSpec spec, string registryAuth)
+    {
+        var id = ServiceId.From(manager.Ids.Next());
+        if (spec.Name.Length == 0)
+            spec = spec with { Name = ServiceNames.Of(id.Value) };
+        SpecValidator.Check(spec);
+        spec = JobSchedule.WithMeaning(spec, stored: null);
+        RequireLevel(manager, spec);
+        var meta = ObjectMeta.New(manager.Time.GetUtcNow());
+        return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
+    }
+
+    private static ImmutableArray<Change> Creation(StateSnapshot state, Service asked)
+    {
+        if (state.ServiceNamed(asked.Spec.Name) is not null)
+            throw ApiException.Conflict(
+                $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
+        DependencyValidator.CheckRing(asked, state);
+        return Revisions.First(state, Connected(state, asked, out var growth)).AddRange(growth);
+    }
+
+    /// <summary>What older managers cannot read or do.</summary>
+    private static void RequireLevel(ManagerContext manager, ServiceSpec spec)
+    {
+        if (spec.Mode.Kind != ModeKind.Replicated)
+            ClusterLevel.Require(manager, Formats.Lifecycle, "services with a task on each node, and jobs");
+        if (spec.Labels.ContainsKey(LabelNames.DependsOn))
+            ClusterLevel.Require(
+                manager, Formats.Lifecycle, $"services that start after others (label {LabelNames.DependsOn})");
+        if (spec.Labels.Keys.FirstOrDefault(label => Probing.IsLabel(label)
+            || (label == LabelNames.Exclusive && Exclusiveness.IsIn(spec.Labels))
+            || label is LabelNames.UpdateCanary or LabelNames.UpdateDeadline or LabelNames.MaxUnavailable
+                or LabelNames.Reschedule) is { } lifecycle)
+            ClusterLevel.Require(manager, Formats.Lifecycle, $"services with label {lifecycle}");
+        if (spec.Labels.ContainsKey(LabelNames.VolumeFailover))
+            ClusterLevel.Require(manager, Formats.Volumes, $"services with label {LabelNames.VolumeFailover}");
+        if (spec.MatchesEitherDay)
+            ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
+        if (spec.Template.Container.NoNewPrivileges)
+            ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
+        NotReadyValidator.Check(manager, spec);
+        if (!spec.Template.Networks.IsEmpty)
+            ClusterLevel.Require(manager, Formats.Networks, "networks of services");
+        if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
+            ClusterLevel.Require(manager, Formats.Networks, "ports that are published on every node (mode=ingress)");
+        if (spec.Template.Container.NamesFiles)
+            ClusterLevel.Require(manager, Formats.Secrets, "secrets and configs of services");
+        if (Pulling.NeedsNewer(spec))
+            ClusterLevel.Require(manager, Formats.Images, $"pull policies (label {LabelNames.Pull})");
+    }
+
+    /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
+    private static Service Connected(StateSnapshot state, Service service, out ImmutableArray<Change> growth)
+    {
+        service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
+        return ServiceClaims.TryAllocateGrowing(state, service, out var connected, out growth, out var problem)
+            ? connected
+            : throw ApiException.Bad(problem);
+    }
+
+    /// <param name="authOf">the credentials for the image's registry, of what is stored</param>
+    public static Task UpdateAsync(
+        ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
+        CancellationToken ct)
+    {
+        var stored = Lookups.Service(manager.Store.Current, target.Name).Spec;
+        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
+        RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
+        return ReplaceAsync(manager, target, (_, old) => Changed(old, spec) with
+        {
+            RegistryAuth = authOf(old),
+        }, UpdateState.Updating, Revisions.InProgress, ct);
+    }
+
+    /// <summary>An update that somebody else than a person asks for.</summary>
+    /// <param name="change">null: the service is not what it was, and stays</param>
+    /// <param name="madeBy">for the history</param>
+    /// <returns>whether it was changed</returns>
+    public static async Task<bool> ChangeAsync(
+        ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,
+        CancellationToken ct)
+    {
+        ServiceSpec? changed = null;
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var old = Lookups.Service(state, id.Value);
+            changed = change(old.Spec);
+            if (changed is null)
+                return [];
+            SpecValidator.Check(changed, old.Spec);
+            return Following(
+                    state, old, old with { Spec = changed }, UpdateState.Updating, Revisions.InProgress,
+                    manager.Time.GetUtcNow())
+                .Select(made => made.Value is ServiceRevision revision
+                    ? made with { Value = revision with { MadeBy = madeBy } }
+                    : made);
+        }, ct);
+        return changed is not null;
+    }
+
+    /// <summary>What an update would make of the service; refused as that would be, and nothing is written.</summary>
+    /// <returns>the state with the changed service in it</returns>
+    public static (StateSnapshot State, Service Service) PlanUpdate(
+        ManagerContext manager, Service old, ServiceSpec spec)
+    {
+        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
+        RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
+        var state = manager.Store.Current;
+        var changes = Following(state, old, Changed(old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
+        var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
+            ?? throw ApiException.Unavailable($"{refusal?.Subject} was changed meanwhile: try again");
+        return (next, next.Service(old.Id)!);
+    }
+
+    /// <summary>
+    /// The service becomes what it was, see <see cref="Revisions.Previous"/>; a second time, what it is now.
+    /// </summary>
+    /// <param name="number">another revision than the previous one</param>
+    public static Task RollBackAsync(
+        ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct) =>
+        ReplaceAsync(manager, target, (state, old) =>
+        {
+            var before = number is { } asked ? Kept(state, old, asked).Spec : Revisions.Previous(state, old)
+                ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
+            return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
+        }, UpdateState.RollbackStarted, Revisions.AskedFor, ct);
+
+    /// <summary>The tasks that an update has replaced so far do well: the others follow.</summary>
+    public static Task PromoteAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
+        DecideAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
+
+    /// <summary>The tasks that an update has replaced so far go back to what the others are.</summary>
+    public static Task AbortAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
+        DecideAsync(manager, target, (state, service, now) =>
+            Revisions.Back(state, service, Revisions.AskedFor, now) is { IsEmpty: false } back
+                ? back
+                : throw ApiException.Conflict($"service {service.Spec.Name} has no way back: see swarmnet service "
+                    + $"history {service.Spec.Name}"), ct);
+
+    /// <summary>What becomes of an update that is not through.</summary>
+    private static Task DecideAsync(ManagerContext manager, ServiceVersion target,
+        Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
+        {
+            var service = Lookups.Service(state, target.Name);
+            if (service.Meta.Version != target.Version)
+                throw ApiException.OutOfSequence();
+            return service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: not null }
+                ? decide(state, service, manager.Time.GetUtcNow())
+                : throw ApiException.Conflict($"no update of service {service.Spec.Name} is under way or paused");
+        }, ct);
+
+    public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Service(state, name))], ct);
+
+    private static Service Changed(Service old, ServiceSpec spec)
+    {
+        var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
+        if (name != old.Spec.Name)
+            throw ApiException.NotImplemented("renaming services is not supported");
+        if (spec.Mode.Kind != old.Spec.Mode.Kind)
+            throw ApiException.NotImplemented("service mode change is not allowed");
+        return old with { Spec = JobSchedule.WithMeaning(spec, old.Spec) with { Name = name } };
+    }
+
+    private static IEnumerable<Change> Following(
+        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now)
+    {
+        if (JobRuns.InTheWay(old, next.Spec) is { } run)
+            throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} goes on, and its label "
+                + $"{LabelNames.ScheduleOverlap} forbids another beside it: wait for its end");
+        DependencyValidator.CheckRing(next, state);
+        return Revisions.Next(state, old, Connected(state, next, out var growth), begins, message, now).Concat(growth);
+    }
+
+    private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>
+        state.Revision(service.Id, number) ?? throw ApiException.Missing(
+            $"service {service.Spec.Name} has no revision {number} any more: see swarmnet service history "
+            + service.Spec.Name);
+
+    /// <summary>
+    /// Stores the new state of the service as its next revision. The caller's version must be the stored one when this
+    /// is applied; only a revision that is cleaned up meanwhile makes it try again.
+    /// </summary>
+    private static async Task ReplaceAsync(
+        ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
+        UpdateState begins, string message, CancellationToken ct)
+    {
+        await manager.UntilAcceptedAsync(state =>
+        {
+            var old = Lookups.Service(state, target.Name);
+            if (old.Meta.Version != target.Version)
+                throw ApiException.OutOfSequence();
+            return Following(state, old, change(state, old), begins, message, manager.Time.GetUtcNow());
+        }, ct);
+    }
+}
+
+/// <summary>The service to change, as the caller last saw it.</summary>
+/// <param name="Name">id, name or the beginning of an id</param>
+internal readonly record struct ServiceVersion(string Name, ulong Version);

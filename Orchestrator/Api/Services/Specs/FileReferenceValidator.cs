@@ -1,0 +1,51 @@
+using System.Globalization;
+using Orchestrator.Api.Common;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Services.Specs;
+
+/// <summary>How a service names secrets and configs. Whether they are there is seen when it is written.</summary>
+internal static class FileReferenceValidator
+{
+    public static void Check(ContainerSpec spec)
+    {
+        Check("secret", spec.Secrets);
+        Check("config", spec.Configs);
+    }
+
+    /// <param name="kind">for the message</param>
+    private static void Check(string kind, ImmutableArray<FileReference> references)
+    {
+        var targets = new Dictionary<string, string>(StringComparer.Ordinal);
+        var paths = new Dictionary<string, FileReference>(StringComparer.Ordinal);
+        foreach (var one in references)
+        {
+            if (one.Id.Value.Length == 0 || one.Name.Length == 0)
+                throw ApiException.Bad($"malformed {kind} reference: need its id and its name");
+            if (one.Target.Length == 0)
+                throw ApiException.Bad($"malformed {kind} reference, no target provided: {one.Name} needs a File.Name");
+            Texts.NoZero($"{kind} {one.Name}: File.Name", one.Target);
+            if (!IsNumber(one.User) || !IsNumber(one.Group))
+                throw ApiException.Bad($"{kind} {one.Name}: File.UID and File.GID must be numbers, not "
+                    + $"'{one.User}' and '{one.Group}'");
+            if (!targets.TryAdd(one.Target, one.Name))
+                throw ApiException.Bad($"{kind} references '{targets[one.Target]}' and '{one.Name}' have a conflicting "
+                    + $"target: '{one.Target}'");
+            // Nodes make all of them below one folder.
+            var path = Path.GetFullPath(one.Target, "/");
+            if (path[^1] == '/')
+                throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is a folder: name a file");
+            if (!paths.TryAdd(path, one))
+                throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' would be the same file on the "
+                    + $"nodes as '{paths[path].Target}' of {paths[path].Name}: take another name");
+        }
+        foreach (var (path, one) in paths)
+            for (var folder = Path.GetDirectoryName(path); folder is not null; folder = Path.GetDirectoryName(folder))
+                if (paths.TryGetValue(folder, out var other))
+                    throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is within that of "
+                        + $"{other.Name}, '{other.Target}', which is a file");
+    }
+
+    private static bool IsNumber(string text) =>
+        text.Length == 0 || uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
+}

@@ -1,0 +1,45 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Services.Specs;
+
+/// <summary>
+/// What Docker's clients do not know of a spec: the address and the range of a port of the nodes, and whether a service
+/// stays with a version of a secret or config. They send back the whole spec without that when they change anything of
+/// it, and a port for one address would be open at all of them.
+/// </summary>
+internal static class KeptDetails
+{
+    /// <summary>Puts back what was left out of a port or a file that is as it was.</summary>
+    public static void Keep(ServiceSpecDto sent, ServiceSpec stored)
+    {
+        KeepPorts(sent, stored);
+        var (container, known) = (sent.TaskTemplate?.ContainerSpec, stored.Template.Container);
+        KeepPins(container?.Secrets, known.Secrets);
+        KeepPins(container?.Configs, known.Configs);
+    }
+
+    private static void KeepPorts(ServiceSpecDto sent, ServiceSpec stored)
+    {
+        var known = (stored.Endpoint?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)
+            .Select(ServiceSpecMapper.Port).ToList();
+        foreach (var port in (sent.EndpointSpec?.Ports ?? []).OfType<PortConfigDto>())
+            if (known.Find(old => IsSame(old, port)) is { } had)
+            {
+                known.Remove(had);
+                port.HostIp ??= had.HostIp;
+                port.PublishedPortEnd ??= had.PublishedPortEnd;
+            }
+    }
+
+    private static bool IsSame(PortConfigDto old, PortConfigDto port) =>
+        (old.PublishMode, old.Protocol, old.TargetPort, old.PublishedPort)
+        == (port.PublishMode, port.Protocol ?? old.Protocol, port.TargetPort, port.PublishedPort);
+
+    private static void KeepPins(IReadOnlyList<INamedFile>? sent, ImmutableArray<FileReference> stored)
+    {
+        foreach (var file in (sent ?? []).OfType<INamedFile>().Where(file => file.Follow is null))
+            if (stored.Any(old => old.IsPinned && old.Id.Value == file.Id && old.Target == file.File?.Name))
+                file.Follow = false;
+    }
+}

@@ -1,0 +1,56 @@
+using Orchestrator.Api.Volumes;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Scheduling.Explaining;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Services.Specs;
+
+/// <summary>What a spec asks for that is kept but does not work: nobody should believe otherwise.</summary>
+internal static class SpecWarnings
+{
+    /// <summary>What classic Swarm understood in the environment, or in a label, and what to write instead.</summary>
+    private static readonly (string Entry, string Label, string Instead)[] OfClassicSwarm =
+    [
+        ("reschedule:", "com.docker.swarm.reschedule-policies", "tasks of a lost node are always replaced"),
+    ];
+
+    /// <summary>Null when everything takes effect.</summary>
+    /// <param name="state">before the spec is stored</param>
+    public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
+    {
+        var warnings = OfClassicSwarm.Where(old => Carries(spec, old.Entry, old.Label))
+            .Select(old => $"without effect: {old.Entry} of classic Swarm; {old.Instead}").ToList();
+        if (Balancing.IsBySource(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
+            warnings.Add($"without effect: {LabelNames.Balance}={Balancing.Source}; with endpoint mode dnsrr the "
+                + "clients choose among the tasks themselves");
+        warnings.AddRange(spec.Template.Container.Mounts
+            .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
+            .Select(mount => $"mount {mount.Target}: engines refuse it, as the target is not an absolute path"));
+        warnings.AddRange(VolumeWarnings.Of(spec, state));
+        return warnings.Count == 0 ? null : warnings;
+    }
+
+    /// <summary>Empty when everything takes effect at once.</summary>
+    public static string Of(NetworkSpec spec, StateSnapshot state) =>
+        string.Join("; ", new[] { Ignored(spec), Delayed(spec, OpenNodes.Of(state)) }.OfType<string>());
+
+    private static string? Ignored(NetworkSpec spec)
+    {
+        string[] ignored = spec.Driver == NetworkSpec.Overlay
+            ? [.. spec.Options.Keys.Where(option => option != NetworkSpec.Encryption)]
+            : [];
+        return ignored.Length == 0
+            ? null
+            : $"kept, but without effect: option {string.Join(", ", ignored)}, as the nodes choose numbers and packet "
+                + "sizes themselves";
+    }
+
+    private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> open) => spec.IsEncrypted && !open.IsEmpty
+        ? $"tasks on it wait, since {OpenNodes.Describe(open)}: {OpenNodes.Remedy}"
+        : null;
+
+    private static bool Carries(ServiceSpec spec, string entry, string label) =>
+        spec.Labels.ContainsKey(label) || spec.Template.Container.Labels.ContainsKey(label)
+        || spec.Template.Container.Env.Any(text => text.StartsWith(entry, StringComparison.Ordinal));
+}

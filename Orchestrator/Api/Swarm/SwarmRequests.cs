@@ -1,0 +1,64 @@
+using System.Net;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Model;
+
+namespace Orchestrator.Api.Swarm;
+
+/// <summary>Requests to become part of a cluster.</summary>
+internal static class SwarmRequests
+{
+    /// <summary>What a new cluster has unless the request says otherwise.</summary>
+    private static readonly ClusterSpec Unsaid = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };
+
+    public static InitCommand Read(SwarmInitDto dto)
+    {
+        if (dto.AutoLockManagers)
+            throw ApiException.NotImplemented("AutoLockManagers: locking managers is not available yet");
+        return new InitCommand
+        {
+            ListenAddress = dto.ListenAddr ?? "",
+            AdvertiseAddress = dto.AdvertiseAddr ?? "",
+            DataPathAddress = DataPathAddress(dto.DataPathAddr),
+            ForceNewCluster = dto.ForceNewCluster,
+            Availability = Availability(dto.Availability),
+            Spec = AddressSettings.Read(dto, ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), Unsaid)),
+        };
+    }
+
+    public static JoinCommand Read(SwarmJoinDto dto)
+    {
+        var remotes = Wire.Texts(dto.RemoteAddrs);
+        if (remotes.IsEmpty || remotes.Any(string.IsNullOrWhiteSpace))
+            throw ApiException.Bad("RemoteAddrs: need the address of at least one manager, IP:PORT");
+        if (string.IsNullOrWhiteSpace(dto.JoinToken))
+            throw new ApiException(500, "invalid join token");
+        return new JoinCommand
+        {
+            ListenAddress = dto.ListenAddr ?? "",
+            AdvertiseAddress = dto.AdvertiseAddr ?? "",
+            DataPathAddress = DataPathAddress(dto.DataPathAddr),
+            RemoteAddresses = remotes,
+            JoinToken = dto.JoinToken.Trim(),
+            Availability = Availability(dto.Availability),
+        };
+    }
+
+    /// <summary>An address or an interface of this host; which ones there are is known there.</summary>
+    private static string DataPathAddress(string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+            return "";
+        if (text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '/') || text.Count(c => c == ':') == 1)
+            throw ApiException.Bad($"DataPathAddr: '{text}' is neither an IP address nor an interface of this host; "
+                + "the port is set for the whole cluster, with DataPathPort at its init");
+        return IPAddress.TryParse(text, out var address)
+            && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+            ? throw ApiException.Bad($"DataPathAddr: must be a specific address or interface, not {text}: the other "
+                + "hosts send to it")
+            : text;
+    }
+
+    private static Availability Availability(string? word) =>
+        string.IsNullOrEmpty(word) ? Model.Availability.Active : ApiWords.AvailabilityOf(word);
+}

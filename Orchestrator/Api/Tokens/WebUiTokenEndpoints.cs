@@ -1,0 +1,92 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Security;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Tokens;
+
+/// <summary>Who may open the page. Made on the host's own socket only: who reaches that may do everything.</summary>
+internal sealed class WebUiTokenEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/page/tokens";
+    private const int MostTokens = 1000;
+
+    private static readonly TimeSpan UsualLife = TimeSpan.FromHours(12);
+    private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, ListAsync);
+        routes.MapPost(Path, CreateAsync);
+        routes.MapDelete($"{Path}/{{id}}", RemoveAsync);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var now = manager.Time.GetUtcNow();
+        IReadOnlyList<PageTokenDto> list =
+        [
+            .. manager.Store.Current.PageTokens.Values.Where(token => token.ExpiresAt > now)
+                .OrderBy(token => token.Meta.CreatedAt).Select(Write),
+        ];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListPageTokenDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
+        ClusterLevel.Require(manager, Formats.Secrets, "tokens for the page");
+        var life = request.Seconds == 0 ? UsualLife : LifeOf(request.Seconds);
+        var page = context.Page ?? throw ApiException.Unavailable("the page is not served on this host: see --ui-addr");
+        var now = manager.Time.GetUtcNow();
+        var token = AccessToken.Create(manager.Ids);
+        var kept = new PageToken
+        {
+            Id = token.Id,
+            Meta = ObjectMeta.New(now),
+            Digest = token.Digest(),
+            ExpiresAt = now + life,
+            LooksOnly = request.LooksOnly,
+        };
+        await manager.UntilAcceptedAsync(state =>
+        {
+            PageToken[] ended = [.. state.PageTokens.Values.Where(one => one.ExpiresAt <= now)];
+            return state.PageTokens.Count - ended.Length < MostTokens
+                ? [.. ended.Select(Change.Delete), Change.Create(kept)]
+                : throw ApiException.Conflict($"there are {MostTokens} tokens for the page already: revoke some");
+        }, http.RequestAborted);
+        var dto = Write(kept);
+        (dto.Address, dto.Fingerprint) = ($"{page.Address}#token={token.Reveal()}", page.Fingerprint());
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.PageTokenDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var id = http.RouteText("id");
+        await context.RequireManager().UntilAcceptedAsync(
+            state => state.PageTokens.TryGetValue(id, out var token)
+                ? [Change.Delete(token)]
+                : throw ApiException.Missing($"no token {id} opens the page"),
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private static TimeSpan LifeOf(long seconds) => seconds > 0 && seconds <= LongestLife.TotalSeconds
+        ? TimeSpan.FromSeconds(seconds)
+        : throw ApiException.Bad($"Seconds: a token lives from 1 second to {LongestLife.TotalDays:0} days");
+
+    private static PageTokenDto Write(PageToken token) => new()
+    {
+        Id = token.Id,
+        LooksOnly = token.LooksOnly,
+        CreatedAt = token.Meta.CreatedAt,
+        ExpiresAt = token.ExpiresAt,
+    };
+}

@@ -1,0 +1,49 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+
+namespace Orchestrator.Api.Webhooks;
+
+/// <summary>Manages deploy webhooks. <see cref="DeployWebhookHandler"/> serves their calls.</summary>
+internal sealed class DeployWebhookEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/service-hooks", ListAsync);
+        routes.MapPost("/service-hooks/create", CreateAsync);
+        routes.MapDelete("/service-hooks/{id}", RemoveAsync);
+    }
+
+    /// <summary>Of all services, or of the one that is named.</summary>
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager().Store.Current;
+        var service = http.Argument("service") is { Length: > 0 } name ? Lookups.Service(state, name) : null;
+        IReadOnlyList<ServiceHookDto> list =
+        [
+            .. state.ServiceHooks.Values.Where(hook => service is null || hook.ServiceId == service.Id)
+                .Select(hook => WebhookMapper.Write(hook, state)),
+        ];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceHookDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var (hook, secret) = await DeployWebhookWrites.CreateAsync(
+            manager, http.Argument("service"), http.RequestAborted);
+        var answer = WebhookMapper.Write(hook, manager.Store.Current);
+        answer.Path = DeployWebhookHandler.PathOf(secret);
+        answer.Address = context.HookAddress;
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, answer, WireJson.Default.ServiceHookDto);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await DeployWebhookWrites.RemoveAsync(context.RequireManager(), http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+}

@@ -1,0 +1,119 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Services;
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Registries;
+using Orchestrator.Security;
+
+namespace Orchestrator.Api.Webhooks;
+
+/// <summary>
+/// Answers who calls a service's hook. Whoever has no secret is told nothing, not even that there are hooks. The path
+/// is a secret, so it is in no message.
+/// </summary>
+internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger logger)
+{
+    /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>
+    public const int MostOfBody = 256 * 1024;
+
+    private const string Folder = "/hooks/";
+
+    /// <summary>Of one hook: a burst, then one in so many seconds.</summary>
+    private const int Burst = 10;
+    private const int SecondsForOne = 6;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<HookId, TokenBucket> _rates = new();
+
+    public static string PathOf(string secret) => Folder + secret;
+
+    public async Task AnswerAsync(HttpContext http)
+    {
+        try
+        {
+            await UpdateAsync(http);
+        }
+        catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
+        {
+            var status = RequestGate.StatusOf(e);
+            if (status is null)
+                LogFailed(e);
+            await Respond.ErrorAsync(
+                http, status ?? StatusCodes.Status500InternalServerError,
+                status is null ? "internal error: the daemon's log has the details" : RequestGate.MessageOf(e));
+        }
+        catch (OperationCanceledException)
+        {
+            // The client is gone: nobody is left to answer.
+        }
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var path = http.Request.Path.Value ?? "";
+        // First: strangers cost the managers nothing, and do not learn how they are.
+        if (!HttpMethods.IsPost(http.Request.Method) || !path.StartsWith(Folder, StringComparison.Ordinal)
+            || AccessToken.TryParse(path[Folder.Length..]) is not { } secret)
+            throw NothingHere();
+        var manager = context.RequireManager();
+        if (!await manager.Proposer.TryReadBarrierAsync(Patience, manager.Time, http.RequestAborted))
+            throw ApiException.Unavailable("the managers have no leader just now: try again");
+        var hook = DeployWebhookWrites.Find(manager.Store.Current, secret) ?? throw NothingHere();
+        // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
+        if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
+        {
+            var spec = (manager.Store.Current.Service(hook.ServiceId) ?? throw NothingHere()).Spec;
+            await Respond.JsonAsync(http, new ServiceHookAnswerDto
+            {
+                Service = spec.Name, Image = spec.Template.Container.Image,
+                Warning = "ignored: the notification reports no push of an image",
+            }, WireJson.Default.ServiceHookAnswerDto);
+            return;
+        }
+        if (!_rates.GetOrAdd(hook.Id, _ => new TokenBucket(Burst, 1.0 / SecondsForOne, manager.Time)).TryTake())
+        {
+            http.Response.Headers.RetryAfter = SecondsForOne.ToString(CultureInfo.InvariantCulture);
+            throw new ApiException(StatusCodes.Status429TooManyRequests,
+                $"this hook was called too often: {60 / SecondsForOne} calls a minute are taken");
+        }
+        var answer = await new ImageUpdate(manager, context.Registries).RunAsync(
+            hook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
+        LogUpdated(hook.Id, answer.Service, answer.Image, answer.Changed);
+        await Respond.JsonAsync(http, answer, WireJson.Default.ServiceHookAnswerDto);
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)
+    {
+        if (http.Request.ContentLength > MostOfBody)
+            throw TooLarge();
+        var body = new byte[(http.Request.ContentLength ?? MostOfBody) + 1];
+        var length = await http.Request.Body.ReadAtLeastAsync(
+            body, body.Length, throwOnEndOfStream: false, http.RequestAborted);
+        return length > MostOfBody ? throw TooLarge() : body.AsMemory(0, length);
+    }
+
+    private static ApiException TooLarge() =>
+        new(StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MostOfBody} bytes");
+
+    /// <summary>An empty one is a variable that was not set, and must not be taken for a call without it.</summary>
+    private static string Argument(HttpContext http, string name) =>
+        http.Argument(name) is { Length: > 0 } given ? given
+        : !http.Request.Query.ContainsKey(name) ? ""
+        : throw ApiException.Bad($"{name} is empty: is a variable not set? Without {name}= at all, the service gets "
+            + "what its own tag means now");
+
+    private static ApiException NothingHere() => ApiException.Missing("page not found");
+
+    [LoggerMessage(Level = LogLevel.Information,
+        Message = "hook {Hook} was called: service {Service} has image {Image} (changed: {Changed})")]
+    private partial void LogUpdated(HookId hook, string service, string image, bool changed);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "the call of a hook failed")]
+    private partial void LogFailed(Exception error);
+}

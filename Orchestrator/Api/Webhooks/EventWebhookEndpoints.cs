@@ -1,0 +1,70 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Security;
+
+namespace Orchestrator.Api.Webhooks;
+
+/// <summary>Addresses outside that are told of events. Docker has nothing like it.</summary>
+internal sealed class EventWebhookEndpoints(ApiContext context)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/hooks", ListAsync);
+        routes.MapPost("/hooks/create", CreateAsync);
+        routes.MapGet("/hooks/{id}", InspectAsync);
+        routes.MapGet("/hooks/{id}/deliveries", DeliveriesAsync);
+        routes.MapPost("/hooks/{id}/redeliver", RedeliverAsync);
+        routes.MapDelete("/hooks/{id}", RemoveAsync);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        IReadOnlyList<HookDto> list =
+            [.. context.RequireManager().Store.Current.Hooks.Values.Select(WebhookMapper.Write)];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListHookDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager();
+        var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
+        var made = string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
+        var id = HookId.From(manager.Ids.Next());
+        var hook = WebhookMapper.Read(spec with { Secret = made ?? spec.Secret }, id, manager.Store.Current);
+        await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, StatusCodes.Status201Created, new HookCreateResponseDto { Id = id.Value, Secret = made },
+            WireJson.Default.HookCreateResponseDto);
+    }
+
+    private Task InspectAsync(HttpContext http) =>
+        Respond.JsonAsync(http, WebhookMapper.Write(Find(http)), WireJson.Default.HookDto);
+
+    private Task DeliveriesAsync(HttpContext http) => Respond.JsonAsync(
+        http, WebhookMapper.WriteDeliveries(Find(http).Progress), WireJson.Default.IReadOnlyListHookDeliveryDto);
+
+    private Task RedeliverAsync(HttpContext http)
+    {
+        var (manager, name) = (context.RequireManager(), http.RouteText("id"));
+        var sending = (http.Place("place"), http.Place("from")) switch
+        {
+            ({ } place, null) => EventWebhookWrites.SendAgainAsync(manager, name, place, http.RequestAborted),
+            (null, { } from) => EventWebhookWrites.GoBackAsync(manager, name, from, http.RequestAborted),
+            _ => throw ApiException.Bad("need either place, of one event, or from, of the first of many"),
+        };
+        return sending.ThenEmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await EventWebhookWrites.RemoveAsync(context.RequireManager(), http.RouteText("id"), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager().Store.Current, http.RouteText("id"));
+}

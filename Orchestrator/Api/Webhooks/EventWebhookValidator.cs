@@ -1,0 +1,49 @@
+using System.Net;
+using Orchestrator.Api.Events;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Services.Specs;
+using Orchestrator.Model;
+using Orchestrator.Security;
+
+namespace Orchestrator.Api.Webhooks;
+
+/// <summary>Refuses hooks that could never tell anybody anything.</summary>
+internal static class EventWebhookValidator
+{
+    private const int LongestUrl = 2000;
+    private const int MostPatterns = 100;
+
+    /// <exception cref="ApiException">says what is wrong and where</exception>
+    public static void Check(Hook hook)
+    {
+        SpecValidator.Name(hook.Name);
+        Address(hook);
+        if (hook.Events.IsEmpty)
+            throw ApiException.Bad("Events: none is named: need some, as task.failed or service.*, or * for all");
+        if (hook.Events.Length > MostPatterns || hook.Filters.Length > MostPatterns)
+            throw ApiException.Bad($"Events, Filters: more than the limit of {MostPatterns} of each");
+        foreach (var pattern in hook.Events)
+            if (EventPattern.ProblemOf(pattern) is { } problem)
+                throw ApiException.Bad($"Events: {problem}");
+        ListFilters.Of(hook.Filters, EventFilter.Keys);
+        if (!SigningSecret.IsOne(hook.Secret))
+            throw ApiException.Bad("Secret: need whsec_ and a key of 24 to 64 bytes in base64, as this makes one: "
+                + "echo \"whsec_$(openssl rand -base64 32)\"");
+    }
+
+    /// <summary>What a name leads to is seen only when it is connected to, and may change.</summary>
+    private static void Address(Hook hook)
+    {
+        if (hook.Url.Length > LongestUrl || !Uri.TryCreate(hook.Url, UriKind.Absolute, out var url)
+            || url.Scheme is not ("http" or "https") || url.Host.Length == 0 || url.Port == 0)
+            throw ApiException.Bad(
+                $"Url: need an address of at most {LongestUrl} characters, as https://HOST/PATH");
+        if (url.UserInfo.Length > 0)
+            throw ApiException.Bad("Url: user and password in an address are not sent: leave them out. The receiver "
+                + "knows who sends by the signature");
+        if (!hook.AllowsLocal && IPAddress.TryParse(url.IdnHost.Trim('[', ']'), out var address)
+            && LocalAddresses.KindOf(address, []) is { } kind)
+            throw ApiException.Bad($"Url: {address} is {kind}, which leads to the manager itself or its link. If that "
+                + "is meant, allow it: --allow-local");
+    }
+}

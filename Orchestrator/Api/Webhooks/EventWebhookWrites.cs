@@ -1,0 +1,53 @@
+using Orchestrator.Api.Common;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Webhooks;
+
+/// <summary>Creates and removes hooks for events, and has events sent again.</summary>
+internal static class EventWebhookWrites
+{
+    private const int MostHooks = 100;
+
+    public static Task CreateAsync(ManagerContext manager, Hook hook, CancellationToken ct)
+    {
+        EventWebhookValidator.Check(hook);
+        ClusterLevel.Require(manager, Formats.Hooks, "hooks");
+        var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+        return manager.UntilAcceptedAsync(state =>
+            state.HookNamed(hook.Name) is not null
+                ? throw ApiException.Conflict($"hook {hook.Name} already exists")
+                : state.Hooks.Count >= MostHooks
+                ? throw ApiException.Conflict($"there are {MostHooks} hooks, which is the limit: remove one first")
+                : [Change.Create(created)], ct);
+    }
+
+    public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Hook(state, name))], ct);
+
+    /// <summary>Has one event sent once more, whatever became of it.</summary>
+    public static Task SendAgainAsync(
+        ManagerContext manager, string name, EventPlace place, CancellationToken ct) =>
+        ChangeAsync(manager, name, place, progress => progress.Again.Contains(place)
+            ? progress
+            : progress with { Again = progress.Again.Add(place) }, ct);
+
+    /// <summary>Goes back: that event and all behind it are sent once more.</summary>
+    public static Task GoBackAsync(ManagerContext manager, string name, EventPlace place, CancellationToken ct) =>
+        ChangeAsync(manager, name, place, progress => progress with
+        {
+            Done = place.JustBefore,
+            Stuck = null,
+            Aside = progress.Aside.RemoveAll(one => one.Place.IsBehind(place.JustBefore)),
+        }, ct);
+
+    private static Task ChangeAsync(
+        ManagerContext manager, string name, EventPlace place, Func<HookProgress, HookProgress> change,
+        CancellationToken ct) => manager.UntilAcceptedAsync(state =>
+    {
+        var hook = Lookups.Hook(state, name);
+        if (state.Events.Find(place) is null)
+            throw ApiException.Bad($"there is no event {place} any more: see swarmnet events --since 24h");
+        return [Change.Update(hook with { Progress = change(hook.Progress) })];
+    }, ct);
+}

@@ -1,0 +1,111 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Credentials;
+using Orchestrator.Registries;
+
+namespace Orchestrator.Cli.Commands.Images;
+
+/// <summary>Credentials of registries, which <c>--with-registry-auth</c> gives to a service.</summary>
+internal static class RegistryLogin
+{
+    private const string FromInput = "--password-stdin";
+
+    public static CliCommand BuildLogin() => new(
+        "login", "Check the credentials for a registry of images, and keep them as docker does.", LoginAsync)
+    {
+        Examples =
+        [
+            "swarmnet login --username ann registry.example.com",
+            "swarmnet login --username ci --password-stdin registry.example.com <password",
+        ],
+        Usage = "[REGISTRY]",
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text("--username", "User of the registry", alias: "-u"),
+            Flag.Switch(FromInput, "Read the password from standard input (default: the terminal is asked)"),
+        ],
+    };
+
+    public static CliCommand BuildLogout() => new(
+        "logout", "Forget the credentials for a registry of images.", LogoutAsync)
+    {
+        Examples = ["swarmnet logout registry.example.com"],
+        Usage = "[REGISTRY]",
+        MaxArguments = 1,
+    };
+
+    private static async Task<int> LoginAsync(Invocation run, CancellationToken ct)
+    {
+        var registry = Registry(run);
+        var user = run.Text("--username") is { Length: > 0 } name
+            ? name
+            : throw CliException.Usage("there is no user", null, "Name one: swarmnet login --username USER REGISTRY");
+        var store = new CredentialStore(run.Context);
+        var credentials = new RegistryCredentials
+        {
+            User = user, Password = await PasswordAsync(run, ct), Server = registry,
+        };
+        var token = await CheckAsync(run, credentials, ct);
+        await store.SaveAsync(registry, token.Length == 0
+            ? credentials
+            : new RegistryCredentials { User = user, IdentityToken = token, Server = registry }, ct);
+        if (store.FileOf(registry) is { } file)
+            run.Error.WriteLine($"Warning: the password is not encrypted in {file}. A program that docker's credsStore "
+                + "names there would keep it better.");
+        run.Out.WriteLine("Login Succeeded");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> LogoutAsync(Invocation run, CancellationToken ct)
+    {
+        var registry = Registry(run);
+        run.Out.WriteLine(await new CredentialStore(run.Context).RemoveAsync(registry, ct)
+            ? $"Removed the credentials for {registry}"
+            : $"Not logged in to {registry}");
+        return ExitCode.Ok;
+    }
+
+    private static string Registry(Invocation run)
+    {
+        var registry = run.Arguments.Count == 0 ? ImageName.DockerHub : RegistryCredentials.HostOf(run.Arguments[0]);
+        return ImageName.IsRegistry(registry)
+            ? registry
+            : throw CliException.Usage(
+                $"\"{run.Arguments[0]}\" is no registry", null, "Write it like: registry.example.com:5000");
+    }
+
+    private static async Task<string> PasswordAsync(Invocation run, CancellationToken ct)
+    {
+        string? password;
+        if (run.IsOn(FromInput))
+        {
+            using var input = new StreamReader(run.Context.OpenInput());
+            password = (await input.ReadToEndAsync(ct)).TrimEnd('\r', '\n');
+        }
+        else
+        {
+            password = run.Context.AskSecret("Password: ");
+        }
+        return password is { Length: > 0 }
+            ? password
+            : throw CliException.Usage(
+                "there is no password", null, $"Give it with {FromInput}, or run the command at a terminal.");
+    }
+
+    /// <summary>The daemon asks the registry, since it is the nodes that will.</summary>
+    /// <returns>what is to be kept instead of the password; empty: nothing</returns>
+    private static async Task<string> CheckAsync(Invocation run, RegistryCredentials credentials, CancellationToken ct)
+    {
+        try
+        {
+            var answer = await run.Api.PostAsync(
+                "/auth", new ApiBody(credentials.ToJson()), WireJson.Default.LoginResponseDto, ct);
+            return answer.IdentityToken;
+        }
+        catch (CliException e) when (e.Status is not null)
+        {
+            throw new CliException(ExitCode.Failed, e.Message, null, "Nothing was stored.");
+        }
+    }
+}

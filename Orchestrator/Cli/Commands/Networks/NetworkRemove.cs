@@ -1,0 +1,33 @@
+using Orchestrator.Cli.Client;
+
+namespace Orchestrator.Cli.Commands.Networks;
+
+internal static class NetworkRemove
+{
+    /// <summary>Tasks of removed services may still be stopping on it.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
+
+    public static CliCommand Build() => new("network rm", "Remove networks that nobody uses.", RunAsync)
+    {
+        Examples = ["swarmnet network rm my_net"],
+        Names = ArgumentKind.Network,
+        Flags = [Flag.Switch("--force", "A network that is not there is no error", "-f")],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        return await BatchRun.EachAsync(run, async name =>
+        {
+            try
+            {
+                await NameSearch.WithHintAsync(run, "networks", name, path => api.DeleteAsync(path, ct), ct);
+            }
+            catch (CliException e) when (e.ExitCode == ExitCode.NotFound && run.IsOn("--force"))
+            {
+                return;
+            }
+            run.Out.WriteLine(name);
+        });
+    }
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Api.Contracts;
+
+namespace Orchestrator.Cli.Commands.Networks;
+
+/// <summary>A network for people.</summary>
+internal static class PrettyNetwork
+{
+    public static void Write(TextWriter output, NetworkDto network, DateTimeOffset now)
+    {
+        var text = new PrettyText(output);
+        text.Line("ID", network.Id);
+        text.Line("Name", network.Name);
+        text.Map("Labels", network.Labels);
+        text.Line("Driver", network.Driver);
+        text.Line("Scope", network.Scope);
+        text.Line("Created", network.Created == default ? null : Rendering.Ages.Ago(network.Created, now));
+        foreach (var pool in network.Ipam.Config ?? [])
+        {
+            text.Line("Subnet", pool.Subnet);
+            text.Line("Gateway", pool.Gateway, 1);
+            text.Line("Addresses of tasks", pool.IpRange, 1);
+            text.List("Kept free", pool.AuxiliaryAddresses?.Select(one => $"{one.Value} ({one.Key})"), 1);
+        }
+        text.Line("Internal", network.Internal ? "yes: nothing outside is reached from it" : null);
+        text.Line("Attachable", network.Attachable ? "yes: containers may join it" : null);
+        text.Line("Ingress", network.Ingress ? "yes: it carries published ports" : null);
+        text.Line("Settings from", network.ConfigFrom.Network);
+        text.Map("Options", network.Options);
+        text.List("Nodes", network.Peers?.Select(peer => $"{peer.Name} ({peer.Ip})"));
+        foreach (var (name, service) in network.Services ?? new Dictionary<string, NetworkServiceDto>())
+        {
+            text.Line("Service", name);
+            text.Line("Virtual address", service.VirtualIp, 1);
+            foreach (var task in service.Tasks)
+                text.Line("Task", $"{task.EndpointIp} {task.Name} on {task.Info?.GetValueOrDefault("Host IP")}", 1);
+        }
+    }
+}

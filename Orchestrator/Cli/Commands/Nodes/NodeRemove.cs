@@ -1,0 +1,27 @@
+using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Volumes;
+
+namespace Orchestrator.Cli.Commands.Nodes;
+
+internal static class NodeRemove
+{
+    public static CliCommand Build() =>
+        new("node rm", "Remove nodes from the cluster; one that is not down only with --force.", RunAsync)
+    {
+        Examples = ["swarmnet node rm node2"],
+        Names = ArgumentKind.Node,
+        Flags =
+        [
+            Flag.Switch("--force", "Remove a worker even if it is up, a manager if it is down, at any cost", "-f"),
+        ],
+    };
+
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
+    {
+        var warnings = await VolumeCalls.WarningsAsync(run.Api, name, "the host joins again", ct);
+        await NameSearch.WithHintAsync(run, "nodes", name, path => run.Api.DeleteAsync(
+            ApiQuery.With(path, ("force", run.IsOn("--force") ? "1" : null)), ct), ct);
+        run.Error.Write(warnings);
+        run.Out.WriteLine(name);
+    });
+}

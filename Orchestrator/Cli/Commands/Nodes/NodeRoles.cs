@@ -1,0 +1,43 @@
+using Orchestrator.Cli.Commands.Swarm;
+
+namespace Orchestrator.Cli.Commands.Nodes;
+
+/// <summary>Makes nodes managers or workers.</summary>
+internal static class NodeRoles
+{
+    private const string Force = "--force";
+
+    public static CliCommand BuildPromote() =>
+        new("node promote", "Make nodes managers.", (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
+    {
+        Examples = ["swarmnet node promote node2 node3"],
+        Names = ArgumentKind.Node,
+    };
+
+    public static CliCommand BuildDemote() =>
+        new(
+            "node demote",
+            "Make managers workers.",
+            (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
+    {
+        Examples = ["swarmnet node demote node3"],
+        Names = ArgumentKind.Node,
+        Flags = [Flag.Switch(Force, "Even if too few managers are left to decide anything", "-f")],
+    };
+
+    private static Task<int> EachAsync(Invocation run, string role, bool force, CancellationToken ct) =>
+        BatchRun.EachAsync(run, async name =>
+        {
+            var node = await NameSearch.NodeAsync(run, name, ct);
+            if (node.Spec.Role == role)
+            {
+                run.Out.WriteLine($"Node {node.Id} is already a {role}.");
+                return;
+            }
+            node.Spec.Role = role;
+            await NodeUpdateCalls.UpdateAsync(run, node, force, ct);
+            run.Out.WriteLine(role == JoinTokenCommand.Manager
+                ? $"Node {name} promoted to a manager in the swarm."
+                : $"Manager {name} demoted in the swarm.");
+        });
+}

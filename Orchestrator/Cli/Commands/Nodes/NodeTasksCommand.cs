@@ -1,0 +1,30 @@
+using Orchestrator.Cli.Commands.Tasks;
+
+namespace Orchestrator.Cli.Commands.Nodes;
+
+internal static class NodeTasksCommand
+{
+    public static CliCommand Build() =>
+        new("node ps", "List the tasks on nodes; without a name those on this host.", RunAsync)
+    {
+        Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
+        Usage = "[NODE...]",
+        MaxArguments = CliCommand.Unlimited,
+        Completes = ArgumentKind.Node,
+        Flags =
+        [
+            Flag.Filter("id, name, label, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
+            Flag.Quiet("Only print task ids"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var filters = run.Filters("id", "name", "label", "desired-state").ToList();
+        var names = run.Arguments.Count == 0 ? [NameSearch.Self] : run.Arguments;
+        foreach (var name in names)
+            filters.Add(new("node", (await NameSearch.NodeAsync(run, name, ct)).Id));
+        TaskRows.Write(run, await TaskListing.RowsAsync(run, filters, !run.IsOn("--no-resolve"), ct));
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,68 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Volumes;
+using Orchestrator.Cli.Specs;
+using Orchestrator.Cli.Syntax;
+using Orchestrator.Model.Words;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Cli.Commands.Nodes;
+
+internal static class NodeUpdate
+{
+    private const string Drain = "drain";
+
+    public static CliCommand Build() => new("node update", "Change a node's availability, role or labels.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet node update --availability drain --wait node2",
+            "swarmnet node update --label-add disk=ssd node2",
+        ],
+        Usage = "NODE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ArgumentKind.Node,
+        Flags =
+        [
+            Flag.Text("--availability", "active takes tasks, pause takes no new ones, drain gives away its tasks"),
+            Flag.Switch("--wait", "With --availability drain: wait until all tasks have left, and say what keeps them"),
+            Flag.Text("--deadline", "With --availability drain: stop what has not moved by then (default 1m)",
+                "duration"),
+            Flag.Text("--role", "worker or manager"),
+            Flag.List("--label-add", "Add or replace a label, key=value"),
+            Flag.List("--label-rm", "Remove a label by its key"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var availability = run.Choice("--availability", "active", "pause", Drain);
+        var role = run.Choice("--role", "worker", "manager");
+        var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+        if (availability != Drain && (deadline is not null || run.IsOn("--wait")))
+            throw CliException.Usage("--wait and --deadline go with --availability drain");
+        var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
+        node.Spec.Availability = availability ?? node.Spec.Availability;
+        node.Spec.Role = role ?? node.Spec.Role;
+        ApplyLabels(run, node);
+        if (deadline is { } time)
+            node.Spec.Labels = KeyValues.With(
+                node.Spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
+        var warnings = availability == Drain
+            ? await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct)
+            : "";
+        await NodeUpdateCalls.UpdateAsync(run, node, force: false, ct);
+        run.Error.Write(warnings);
+        run.Out.WriteLine(run.Arguments[0]);
+        return run.IsOn("--wait") ? await DrainWatcher.WaitAsync(run, node.Id, ct) : ExitCode.Ok;
+    }
+
+    private static void ApplyLabels(Invocation run, NodeDto node)
+    {
+        var removed = run.List("--label-rm");
+        ListFlag.WarnOfMissing(run, "--label-rm", removed.Where(key => node.Spec.Labels?.ContainsKey(key) != true));
+        node.Spec.Labels = KeyValues.Without(node.Spec.Labels, removed);
+        foreach (var text in run.List("--label-add"))
+            node.Spec.Labels = run.Read("--label-add", text, pair => KeyValues.With(node.Spec.Labels, pair));
+    }
+}

@@ -1,0 +1,45 @@
+using System.Text;
+using System.Text.Json;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Rendering;
+
+namespace Orchestrator.Cli.Commands.Secrets;
+
+internal static class TaskFileInspect
+{
+    /// <param name="kind">secrets or configs</param>
+    public static CliCommand Build(ArgumentKind kind)
+    {
+        var word = kind.Word();
+        return new($"{word} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
+            run,
+            name => NameSearch.WithHintAsync(run, $"{word}s", name, path => run.Api.GetJsonAsync(path, ct), ct),
+            TemplateSchema.Of(WireJson.Default.TaskFileDto),
+            json => Write(run, json.Deserialize(WireJson.Default.TaskFileDto)!)))
+        {
+            Examples = [$"swarmnet {word} inspect --pretty my_{word}"],
+            Names = kind,
+            Flags = InspectRun.Flags("{{.Spec.Labels}}"),
+        };
+    }
+
+    private static string Summary(ArgumentKind kind) => kind == ArgumentKind.Secret
+        ? "Show everything about secrets but what is in them."
+        : "Show everything about configs.";
+
+    private static void Write(Invocation run, TaskFileDto file)
+    {
+        var text = new PrettyText(run.Out);
+        text.Line("ID", file.Id);
+        text.Line("Name", file.Spec.Name);
+        text.Map("Labels", file.Spec.Labels);
+        text.Line("Templates", file.Spec.Templating?.Name);
+        text.Line("Created", Ages.Ago(file.CreatedAt, run.Now));
+        text.Line("Updated", Ages.Ago(file.UpdatedAt, run.Now));
+        if (file.Spec.Data is { } data)
+        {
+            text.Title("Data");
+            run.Out.WriteLine(Encoding.UTF8.GetString(data.Span));
+        }
+    }
+}

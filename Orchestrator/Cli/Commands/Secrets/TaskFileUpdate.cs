@@ -1,0 +1,105 @@
+using System.CommandLine;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+
+namespace Orchestrator.Cli.Commands.Secrets;
+
+/// <summary>Makes new versions of secrets and configs: of a file, or of an older version.</summary>
+internal static class TaskFileUpdate
+{
+    /// <param name="kind">secrets or configs</param>
+    public static CliCommand Build(ArgumentKind kind)
+    {
+        var word = kind.Word();
+        return new(
+            $"{word} update", $"Give a {word} other data, as a new version that its services get by an update.",
+            (run, ct) => UpdateAsync(run, kind, ct))
+        {
+            Examples =
+            [
+                $"swarmnet {word} update my_{word} ./file.txt",
+                $"printf '%s' \"$VALUE\" | swarmnet {word} update my_{word} -",
+            ],
+            Usage = $"{word.ToUpperInvariant()} FILE|-",
+            MinArguments = 2,
+            MaxArguments = 2,
+            Completes = kind,
+            Flags =
+            [
+                Flag.List("--label", "Label, key=value, in the place of all that it has", alias: "-l"),
+                Flag.Text("--template-driver", "golang: the file holds templates; \"\": it holds none", "driver"),
+                DryRunFlag,
+            ],
+        };
+    }
+
+    /// <inheritdoc cref="Build"/>
+    public static CliCommand BuildRollback(ArgumentKind kind)
+    {
+        var word = kind.Word();
+        return new(
+            $"{word} rollback", $"Make a new version of a {word} with the data of an older one.",
+            (run, ct) => RollBackAsync(run, kind, ct))
+        {
+            Examples = [$"swarmnet {word} rollback my_{word}", $"swarmnet {word} rollback --to 2 my_{word}"],
+            Usage = word.ToUpperInvariant(),
+            MinArguments = 1,
+            MaxArguments = 1,
+            Completes = kind,
+            Flags =
+            [
+                Flag.Text("--to", $"Take the data of this version: see swarmnet {word} history", "version"), DryRunFlag,
+            ],
+        };
+    }
+
+    private static Option DryRunFlag => Flag.Switch("--dry-run", "Change nothing: show which services would follow");
+
+    private static async Task<int> UpdateAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
+    {
+        var request = new TaskFileSpecDto
+        {
+            Labels = run.Map("--label"),
+            Data = await TaskFileCreate.ReadAsync(run, kind.Word(), run.Arguments[1], ct),
+            Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
+        };
+        return await MakeAsync(run, kind, "versions", ApiBody.Of(request, WireJson.Default.TaskFileSpecDto), ct);
+    }
+
+    private static Task<int> RollBackAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
+    {
+        var to = run.Count("--to") is { } number ? Invariantly.Text(number) : null;
+        return MakeAsync(run, kind, ApiQuery.With("rollback", ("to", to)), body: null, ct);
+    }
+
+    private static async Task<int> MakeAsync(
+        Invocation run, ArgumentKind kind, string route, ApiBody? body, CancellationToken ct)
+    {
+        var name = run.Arguments[0];
+        var before = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
+        if (run.IsOn("--dry-run"))
+        {
+            var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);
+            run.Out.WriteLine($"Nothing is changed. Other data would be version {before[0].Number + 1}."
+                + Names(" Services that would get it: ", followers));
+            return ExitCode.Ok;
+        }
+        var answer = await run.Api.PostAsync(
+            ApiQuery.Path($"{kind.Word()}s", name, $"/{route}"), body, WireJson.Default.TaskFileCreateResponseDto, ct);
+        if (answer.Id == before[0].Id)
+        {
+            run.Out.WriteLine($"{name}: version {before[0].Number} has this data");
+            return ExitCode.Ok;
+        }
+        var after = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
+        var made = after.FirstOrDefault(version => version.Id == answer.Id) ?? after[0];
+        run.Out.WriteLine($"{name}: version {made.Number}" + Names(", on its way to ", made.Services));
+        return ExitCode.Ok;
+    }
+
+    private static string Names(string before, IEnumerable<FileUserDto> services)
+    {
+        var names = string.Join(", ", services.Select(service => service.Name).Distinct());
+        return names.Length > 0 ? before + names : "";
+    }
+}

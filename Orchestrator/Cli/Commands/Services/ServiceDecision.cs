@@ -1,0 +1,33 @@
+namespace Orchestrator.Cli.Commands.Services;
+
+/// <summary>What becomes of an update that waits after its first tasks, or failed.</summary>
+internal static class ServiceDecision
+{
+    public static CliCommand BuildPromote() => Build(
+        "promote", "Let an update go on that waits after its first tasks (--update-canary), or was paused.",
+        isBack: false);
+
+    public static CliCommand BuildAbort() => Build(
+        "abort", "Take back an update that is under way or paused: all tasks are again what they were before it.",
+        isBack: true);
+
+    private static CliCommand Build(string verb, string summary, bool isBack) =>
+        new($"service {verb}", summary, (run, ct) => RunAsync(run, verb, isBack, ct))
+    {
+        Examples = [$"swarmnet service {verb} web"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ArgumentKind.Service,
+        Flags = ConvergenceOptions.Flags(),
+    };
+
+    private static async Task<int> RunAsync(Invocation run, string verb, bool isBack, CancellationToken ct)
+    {
+        ConvergenceOptions.Timeout(run);
+        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        await ServiceUpdateCalls.DecideAsync(run, service, verb, ct);
+        run.Out.WriteLine(run.Arguments[0]);
+        return await ConvergenceOptions.WatchAsync(run, service.Id, isBack, ct);
+    }
+}

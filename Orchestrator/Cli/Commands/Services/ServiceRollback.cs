@@ -1,0 +1,32 @@
+namespace Orchestrator.Cli.Commands.Services;
+
+internal static class ServiceRollback
+{
+    public static CliCommand Build() =>
+        new("service rollback", "Go back to what a service was before its last change.", RunAsync)
+    {
+        Examples = ["swarmnet service rollback web", "swarmnet service rollback --to 3 web"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ArgumentKind.Service,
+        Flags =
+        [
+            .. ConvergenceOptions.Flags(),
+            Flag.Text("--to", "Go back to this revision: see swarmnet service history", "revision"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        ConvergenceOptions.Timeout(run);
+        var name = run.Arguments[0];
+        var service = await NameSearch.ServiceAsync(run, name, ct);
+        if (run.Count("--to") is { } revision)
+            await ServiceUpdateCalls.DecideAsync(run, service, "rollback", ct, ("to", Invariantly.Text(revision)));
+        else
+            await ServiceUpdateCalls.UpdateAsync(run, service, rollback: true, auth: null, ct);
+        run.Out.WriteLine(name);
+        return await ConvergenceOptions.WatchAsync(run, service.Id, isRollback: true, ct);
+    }
+}

@@ -1,0 +1,52 @@
+using Orchestrator.Cli.Specs;
+
+namespace Orchestrator.Cli.Commands.Services;
+
+internal static class ServiceUpdate
+{
+    public static CliCommand Build() =>
+        new("service update", "Change a service, and wait until the change is through.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet service update --image nginx:1.29 web",
+            "swarmnet service update --dry-run --image nginx:1.29 web",
+            "swarmnet service update --env-add DEBUG=1 --env-rm VERBOSE --limit-memory 256m web",
+        ],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ArgumentKind.Service,
+        Flags =
+        [
+            .. SpecBuilder.UpdateOptions(), .. ConvergenceOptions.Flags(),
+            Flag.Switch("--dry-run", "Change nothing: show what would be changed, and how many tasks replaced"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        ConvergenceOptions.Timeout(run);
+        var name = run.Arguments[0];
+        var service = await NameSearch.ServiceAsync(run, name, ct);
+        var rollback = run.IsOn("--rollback");
+        if (rollback && run.IsOn("--dry-run"))
+            throw CliException.Usage("--dry-run and --rollback exclude each other", null,
+                $"See: swarmnet service history {name}");
+        string? auth = null;
+        if (!rollback)
+        {
+            var image = service.Spec.Container().Image ?? "";
+            await SpecBuilder.UpdateAsync(run, service.Spec, ct);
+            auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
+            if (run.IsOn("--dry-run"))
+            {
+                SpecChanges.Write(run.Out, await ServiceUpdateCalls.PlanUpdateAsync(run, service, ct));
+                return ExitCode.Ok;
+            }
+        }
+        await ServiceUpdateCalls.UpdateAsync(run, service, rollback, auth, ct);
+        run.Out.WriteLine(name);
+        return await ConvergenceOptions.WatchAsync(run, service.Id, rollback, ct);
+    }
+}

@@ -1,0 +1,73 @@
+using System.Globalization;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+
+namespace Orchestrator.Cli.Commands.Services;
+
+internal static class ServiceWait
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+
+    public static CliCommand Build() => new(
+        "service wait", "Wait until the last run of a job has ended, and print the exit code of its tasks: 0, or that "
+        + "of the one that failed last.", RunAsync)
+    {
+        Examples = ["swarmnet service wait migrate", "swarmnet service wait --exit-code --timeout 10m migrate"],
+        Usage = "SERVICE",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = ArgumentKind.Service,
+        Flags =
+        [
+            Flag.Switch("--exit-code", "End with that code too (default 0, or 1 when it failed)"),
+            Flag.Text("--timeout", "Wait at most this long; exit code 6 when it has not ended by then", "duration"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var timeout = ConvergenceOptions.Timeout(run);
+        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        if (service.JobStatus is null)
+            throw new CliException(ExitCode.Failed,
+                $"service {service.Spec.Name} is no job: it runs until it is removed", null,
+                $"See whether all of its tasks run: swarmnet service ps {service.Spec.Name}");
+        using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, run.Context.Clock, ct);
+        try
+        {
+            return await EndOfAsync(run, service, deadline.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new CliException(ExitCode.NotConverged, $"job {service.Spec.Name} has not ended in time", null,
+                $"It goes on in the background. See: swarmnet service ps {service.Spec.Name}");
+        }
+    }
+
+    private static async Task<int> EndOfAsync(Invocation run, ServiceDto service, CancellationToken ct)
+    {
+        while (EndedRun(service) is null)
+        {
+            await Task.Delay(Period, run.Context.Clock, ct);
+            service = await NameSearch.ServiceAsync(run, service.Id, ct);
+        }
+        var last = EndedRun(service)!;
+        var code = last.Outcome == "complete" ? 0 : await CodeAsync(run, service, last.Number, ct);
+        run.Out.WriteLine(code.ToString(CultureInfo.InvariantCulture));
+        if (last.Outcome == "complete")
+            return ExitCode.Ok;
+        run.Error.WriteLine($"Run {last.Number} of {service.Spec.Name} {last.Outcome}: {last.Message}");
+        return run.IsOn("--exit-code") && code is > 0 and < 256 ? code : ExitCode.Failed;
+    }
+
+    private static JobRunDto? EndedRun(ServiceDto service) =>
+        service.JobStatus is { Runs: [.., { EndedAt: not null } last] } job && last.Number == job.JobIteration.Index
+            ? last
+            : null;
+
+    /// <summary>Of the task that failed last; 1 when that one never ran, or was not to blame.</summary>
+    private static async Task<int> CodeAsync(Invocation run, ServiceDto service, ulong number, CancellationToken ct) =>
+        (await NameSearch.TasksAsync(run, [new("service", service.Id)], ct))
+            .Where(task => task.JobIteration?.Index == number && task.Status.State is "failed" or "rejected")
+            .MaxBy(task => task.UpdatedAt)?.Status.ContainerStatus?.ExitCode is > 0 and var code ? code : 1;
+}

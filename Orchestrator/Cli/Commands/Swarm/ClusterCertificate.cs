@@ -1,0 +1,17 @@
+namespace Orchestrator.Cli.Commands.Swarm;
+
+internal static class ClusterCertificate
+{
+    public static CliCommand Build() =>
+        new("swarm ca", "Show the certificate that every node trusts, as PEM.", RunAsync)
+    {
+        Examples = ["swarmnet swarm ca > ca.crt"],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var swarm = await run.Api.GetAsync("/swarm", wire => wire.SwarmDto, ct);
+        run.Out.WriteLine((swarm.TlsInfo.TrustRoot ?? "").TrimEnd('\n'));
+        return ExitCode.Ok;
+    }
+}

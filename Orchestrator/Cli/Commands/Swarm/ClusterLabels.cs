@@ -1,0 +1,65 @@
+using System.CommandLine;
+using System.Globalization;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Specs;
+using Orchestrator.Cli.Syntax;
+using Orchestrator.Model.Words;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Cli.Commands.Swarm;
+
+/// <summary>Settings of the cluster for which Docker's specification has no field: they travel as labels.</summary>
+internal static class ClusterLabels
+{
+    private const decimal MostOvercommit = 9;
+
+    private const string Suspect = "--suspect-after";
+    private const string Down = "--down-after";
+    private const string Reschedule = "--reschedule-after";
+
+    /// <summary>What follows from a node's silence: a name for each, and its label.</summary>
+    public static readonly ImmutableArray<(string Name, string Label)> OfSilence =
+    [
+        ("Suspect After", LabelNames.SuspectAfter), ("Down After", LabelNames.DownAfter),
+        ("Reschedule After", LabelNames.RescheduleAfter),
+    ];
+
+    public static IEnumerable<Option> Options() =>
+    [
+        Flag.Text("--strategy", "How to choose among nodes that fit: spread, binpack, random (default spread)",
+            "strategy"),
+        Flag.Text("--overcommit", "Share of CPU and memory promised beyond what nodes have, 0.1 = a tenth (default 0)",
+            "decimal"),
+        Flag.Text(Suspect, "Silence after which a node gets no new tasks (default: two heartbeats)", "duration"),
+        Flag.Text(Down, "Silence after which a node counts as lost (default: three heartbeats)", "duration"),
+        Flag.Text(Reschedule, "When the tasks of a lost node run elsewhere, unless their service says it (default 0s)",
+            "never|duration"),
+        Flag.Switch(PlacementFlags.VolumeFailover, "Let tasks start without their local volumes when a node is down or "
+            + "drained (default false; true in upgraded clusters)"),
+    ];
+
+    /// <returns>whether there was anything to set</returns>
+    public static bool Apply(Invocation run, SwarmSpecDto spec)
+    {
+        var before = spec.Labels;
+        if (run.Choice("--strategy", PlacementFlags.Strategies) is { } strategy)
+            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Strategy}={strategy}");
+        if (run.Parse("--overcommit", ParseShare) is { } share)
+            spec.Labels = KeyValues.With(
+                spec.Labels, $"{LabelNames.Overcommit}={share.ToString(CultureInfo.InvariantCulture)}");
+        foreach (var (flag, label) in ((string, string)[])[
+            (Suspect, LabelNames.SuspectAfter), (Down, LabelNames.DownAfter), (Reschedule, LabelNames.RescheduleAfter)])
+            if (run.Text(flag) is { } time)
+                spec.Labels = KeyValues.With(
+                    spec.Labels, $"{label}={(flag == Reschedule && time == "never" ? time
+                        : DurationSyntax.Format(run.Read(flag, time, DurationSyntax.ParseNanoseconds)))}");
+        spec.Labels = PlacementFlags.WithVolumeFailover(run, spec.Labels);
+        return !ReferenceEquals(before, spec.Labels);
+    }
+
+    private static decimal ParseShare(string text) =>
+        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
+            && share <= MostOvercommit
+            ? share
+            : throw new FormatException($"need a number from 0 to {MostOvercommit}, as in 0.1");
+}

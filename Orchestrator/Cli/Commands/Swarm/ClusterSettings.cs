@@ -1,0 +1,36 @@
+using System.CommandLine;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Cli.Commands.Swarm;
+
+/// <summary>Settings of the cluster, at its init and later.</summary>
+internal static class ClusterSettings
+{
+    public static IEnumerable<Option> Options() =>
+    [
+        .. ClusterLabels.Options(),
+        Flag.Text("--task-history-limit", "Ended tasks that are kept for each slot (default 5)", "int"),
+        Flag.Text("--cert-expiry", "How long the nodes' certificates are valid (default 2160h)", "duration"),
+        Flag.Text("--dispatcher-heartbeat", "Time between two signs of life of a node (default 1s)", "duration"),
+        Flag.Text("--snapshot-interval", "Entries of the managers' log between two snapshots (default 10000)", "uint"),
+        Flag.Switch("--autolock", "Ask for a key when a manager starts again"),
+    ];
+
+    /// <returns>whether there was anything to set</returns>
+    public static bool Apply(Invocation run, SwarmSpecDto spec)
+    {
+        var isChanged = ClusterLabels.Apply(run, spec);
+        if (run.Count("--task-history-limit") is { } limit)
+            (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = (long)Math.Min(limit, long.MaxValue);
+        if (run.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+            (spec.CaConfig ??= new()).NodeCertExpiry = expiry;
+        if (run.Parse("--dispatcher-heartbeat", DurationSyntax.ParseNanoseconds) is { } heartbeat)
+            (spec.Dispatcher ??= new()).HeartbeatPeriod = heartbeat;
+        if (run.Count("--snapshot-interval") is { } interval)
+            (spec.Raft ??= new()).SnapshotInterval = interval;
+        if (run.Has("--autolock"))
+            (spec.EncryptionConfig ??= new()).AutoLockManagers = run.IsOn("--autolock");
+        return isChanged || Options().Any(option => run.Has(option.Name));
+    }
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Api.Contracts;
+
+namespace Orchestrator.Cli.Commands.Tasks;
+
+/// <summary>Tasks with the names of what they belong to, newest first within a slot.</summary>
+internal static class TaskListing
+{
+    /// <param name="named">false: services and nodes stand there by their ids</param>
+    public static async Task<IReadOnlyList<TaskRow>> RowsAsync(
+        Invocation run, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
+    {
+        var tasks = await NameSearch.TasksAsync(run, filters, ct);
+        if (tasks.Count == 0)
+            return [];
+        var names = named ? await NamesAsync(run, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
+        return Arrange(tasks, id => names.GetValueOrDefault(id, id));
+    }
+
+    private static async Task<Dictionary<string, string>> NamesAsync(Invocation run, CancellationToken ct)
+    {
+        var names = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var service in await NameSearch.ServicesAsync(run, null, false, ct))
+            names[service.Id] = service.Spec.Name ?? service.Id;
+        foreach (var node in await NameSearch.NodesAsync(run, null, ct))
+            names[node.Id] = NameSearch.NameOf(node);
+        return names;
+    }
+
+    internal static IReadOnlyList<TaskRow> Arrange(IReadOnlyList<TaskDto> tasks, Func<string, string> nameOf)
+    {
+        var sorted = tasks
+            .Select(task => new TaskRow(task, nameOf(task.ServiceId ?? ""), nameOf(task.NodeId ?? ""), Previous: false))
+            .OrderBy(row => row.Name, NaturalOrder.Instance)
+            .ThenByDescending(row => row.Task.CreatedAt)
+            .ToList();
+        return sorted.Select((row, i) => row with { Previous = i > 0 && sorted[i - 1].Name == row.Name }).ToList();
+    }
+}

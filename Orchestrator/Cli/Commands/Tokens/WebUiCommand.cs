@@ -1,0 +1,89 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Rendering;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Cli.Commands.Tokens;
+
+/// <summary>Opens the page of the cluster, and says who else may.</summary>
+internal static class WebUiCommand
+{
+    private const string Tokens = "/swarmnet/v1/page/tokens";
+
+    public static CliCommand Build() => new(
+        "ui", "Open the page of the cluster in a browser.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet ui", "swarmnet ui --look-only --for 720h", "swarmnet ui --ls",
+            "swarmnet ui --revoke 3k2v9x0c8a7m5q1w4e6r8t0y2",
+        ],
+        Flags =
+        [
+            Flag.Text("--for", "How long the address opens the page (default 12h)", "duration"),
+            Flag.Switch("--look-only", "It shows everything, and changes nothing"),
+            Flag.Switch("--no-open", "Only print the address"),
+            Flag.Switch("--ls", "List the addresses that open the page, without their secrets"),
+            Flag.Format(),
+            Flag.List("--revoke", "End one of them now, by its id", "id"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        foreach (var id in run.List("--revoke"))
+        {
+            await run.Api.DeleteAsync(ApiQuery.Path(Tokens[1..], id), ct);
+            run.Out.WriteLine(id);
+        }
+        if (run.IsOn("--ls"))
+            await ListAsync(run, ct);
+        else if (run.List("--revoke").Count == 0)
+            await OpenAsync(run, ct);
+        return ExitCode.Ok;
+    }
+
+    private static async Task ListAsync(Invocation run, CancellationToken ct) => new ListView<PageTokenDto>(
+        [
+            new("ID", "ID", token => token.Id),
+            new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
+            new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, run.Now)),
+            new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - run.Now).ToLowerInvariant()),
+        ], ["ID", "May", "CreatedAt", "ExpiresAt"])
+        .Write(
+            run.Out, await run.Api.GetAsync(Tokens, wire => wire.IReadOnlyListPageTokenDto, ct), run.Text("--format"));
+
+    private static async Task OpenAsync(Invocation run, CancellationToken ct)
+    {
+        var looksOnly = run.IsOn("--look-only");
+        var token = await run.Api.PostAsync(Tokens, ApiBody.Of(new PageTokenRequestDto
+        {
+            Seconds = run.Parse("--for", ParseSeconds) ?? 0,
+            LooksOnly = looksOnly,
+        }, WireJson.Default.PageTokenRequestDto), WireJson.Default.PageTokenDto, ct);
+        var address = token.Address!;
+        var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenPage(address);
+        run.Error.WriteLine($"{(isOpen ? "A browser opens this" : "Open this in a browser")}. Whoever has the address "
+            + $"may {(looksOnly ? "see" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
+        run.Error.WriteLine();
+        await run.Error.FlushAsync(ct);
+        run.Out.WriteLine(address);
+        await run.Out.FlushAsync(ct);
+        if (token.Fingerprint is { } fingerprint)
+            run.Error.WriteLine(
+                $"\nThe browser will warn of a certificate that it does not know. SHA-256:\n{fingerprint}");
+        if (IsFarAway(run, address) is { } port)
+            run.Error.WriteLine($"\nThe page is served on this host only. From yours, first run:\n"
+                + $"    ssh -L {port}:127.0.0.1:{port} {Environment.UserName}@{Environment.MachineName}");
+    }
+
+    /// <summary>The API takes 0 for the usual time.</summary>
+    private static long ParseSeconds(string text) =>
+        DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
+            ? seconds : throw new FormatException("it has to open the page for 1s or longer");
+
+    /// <returns>the port, when whoever asks sits at another host than the one that is served</returns>
+    private static string? IsFarAway(Invocation run, string address) =>
+        !string.IsNullOrEmpty(run.Context.Variable("SSH_CONNECTION"))
+            && new Uri(address) is { IsLoopback: true } uri ? Invariantly.Text((ulong)uri.Port) : null;
+}

@@ -1,0 +1,68 @@
+using System.Text;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+
+namespace Orchestrator.Cli.Commands.Webhooks;
+
+internal static class EventWebhookCreate
+{
+    public static CliCommand Build() => new(
+        "hook create", "Have an address told what happens in the cluster, from now on.", RunAsync)
+    {
+        Examples =
+        [
+            "swarmnet hook create --url https://HOST/PATH --event task.failed --event 'service.*' alarm",
+            "swarmnet hook create --url https://HOST/PATH --event '*' --filter service=web web-news",
+        ],
+        Usage = "NAME",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Flags =
+        [
+            Flag.Text("--url", "Where each event is posted to", "url"),
+            Flag.List("--event", "What is told: task.failed, service.*, or * for all; may be given again", "event"),
+            Flag.Filter("type, event, service, node, task, network, secret, config, label"),
+            Flag.Text("--secret-file", "File with the secret that signs what is sent (default: one is made)", "file"),
+            Flag.Switch("--allow-local", "The address may be a manager itself, or on its link"),
+        ],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        if (run.Text("--url") is not { Length: > 0 } url)
+            throw CliException.Usage("--url is missing: where are events to go?", "in \"swarmnet hook create\"");
+        var request = new HookSpecDto
+        {
+            Name = run.Arguments[0],
+            Url = url,
+            Events = run.List("--event"),
+            Filters = [.. run.Filters().Select(filter => $"{filter.Key}={filter.Value}")],
+            Secret = run.Text("--secret-file") is { } file ? Read(run, file) : null,
+            AllowLocal = run.IsOn("--allow-local"),
+        };
+        var answer = await run.Api.PostAsync(
+            "/hooks/create", ApiBody.Of(request, WireJson.Default.HookSpecDto),
+            WireJson.Default.HookCreateResponseDto, ct);
+        if (answer.Secret is null)
+        {
+            run.Out.WriteLine(answer.Id);
+            return ExitCode.Ok;
+        }
+        run.Error.WriteLine("The receiver checks with this secret who sends. It is not shown again:");
+        await run.Error.FlushAsync(ct);
+        run.Out.WriteLine(answer.Secret);
+        return ExitCode.Ok;
+    }
+
+    private static string Read(Invocation run, string file)
+    {
+        try
+        {
+            return Encoding.UTF8.GetString(run.Context.ReadFile(file)).Trim();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Usage($"cannot read the file: {e.Message}", $"in --secret-file {file}");
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Rendering;
+
+namespace Orchestrator.Cli.Commands.Webhooks;
+
+internal static class EventWebhookListCommand
+{
+    private static readonly string[] Shown = ["Name", "Events", "Url", "State"];
+
+    public static CliCommand Build() => new("hook ls", "List the hooks, and whether their addresses answer.", RunAsync)
+    {
+        Examples = ["swarmnet hook ls", "swarmnet hook ls --format '{{.Name}} {{.State}}'"],
+        Flags = [Flag.Format(), Flag.Quiet()],
+    };
+
+    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    {
+        var hooks = (await NameSearch.HooksAsync(run, ct))
+            .OrderBy(hook => hook.Spec.Name, NaturalOrder.Instance).ToList();
+        if (run.IsOn("--quiet"))
+            foreach (var hook in hooks)
+                run.Out.WriteLine(hook.Id);
+        else
+            new ListView<HookDto>(Columns(run.Now), Shown).Write(run.Out, hooks, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static Column<HookDto>[] Columns(DateTimeOffset now) =>
+    [
+        new("ID", "ID", hook => hook.Id),
+        new("Name", "NAME", hook => hook.Spec.Name ?? ""),
+        new("Events", "EVENTS", hook => string.Join(", ", hook.Spec.Events ?? [])),
+        new("Filters", "FILTERS", hook => string.Join(", ", hook.Spec.Filters ?? [])),
+        new("Url", "URL", hook => hook.Spec.Url ?? ""),
+        new("State", "STATE", hook => hook.Problem is { } problem ? $"tries again: {problem}" : "ok"),
+        new("CreatedAt", "CREATED", hook => Ages.Ago(hook.CreatedAt, now)),
+    ];
+}

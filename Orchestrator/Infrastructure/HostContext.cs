@@ -1,0 +1,21 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Api;
+using Orchestrator.Configuration;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Infrastructure;
+
+/// <summary>What every part of the daemon gets from the process: settings, clock, log, chance.</summary>
+internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILoggerFactory Logging)
+{
+    public LogLevels LogLevels { get; init; } = new();
+
+    public IdSource Ids { get; } = IdSource.Secure;
+
+    public DateTimeOffset Now => Time.GetUtcNow();
+
+    /// <summary>
+    /// Set once when something failed that the daemon cannot go on without; it ends then, and says so by its exit code.
+    /// </summary>
+    public TaskCompletionSource<Exception> Fatal { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+}

@@ -1,0 +1,43 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Orchestrator.Networking.Dns;
+
+/// <summary>The host's own name servers, as resolv.conf(5) writes them.</summary>
+internal static class DnsServers
+{
+    /// <summary>The C library asks no more either.</summary>
+    private const int Most = 3;
+
+    internal const int Port = 53;
+
+    /// <summary>Without a line in the file it is the one on the host itself.</summary>
+    internal static ImmutableArray<IPEndPoint> Default { get; } = [new IPEndPoint(IPAddress.Loopback, Port)];
+
+    internal static ImmutableArray<IPEndPoint> Read(Stream file) =>
+        Parse(HostDns.ReadResolver(file).Nameservers) is { IsEmpty: false } servers ? servers : Default;
+
+    internal static ImmutableArray<IPEndPoint> Parse(IEnumerable<string> addresses) =>
+    [
+        .. addresses.Select(text => IPAddress.TryParse(text, out var server) ? new IPEndPoint(server, Port) : null)
+            .OfType<IPEndPoint>().Take(Most),
+    ];
+
+    /// <summary>Name servers that are asked over the network, for <c>nft -f</c> in the router.</summary>
+    /// <param name="path">of the host's resolv.conf; a host without one has none</param>
+    internal static string Elements(string path)
+    {
+        const string None = "flush set inet sn names4\n";
+        try
+        {
+            using var file = File.OpenRead(path);
+            var servers = Read(file).Select(server => server.Address)
+                .Where(server => server.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(server));
+            return None + string.Concat(servers.Select(server => $"add element inet sn names4 {{ {server} }}\n"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return None;
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using Orchestrator.Model;
+
+namespace Orchestrator.Networking.Dns;
+
+/// <summary>Who may ask for which names on this node, as the cluster is.</summary>
+internal static class DnsTables
+{
+    /// <param name="networks">those that tasks of this node are on</param>
+    /// <param name="joining">networks of tasks that are about to start here</param>
+    internal static DnsTable Of(
+        NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> joining)
+    {
+        var carried = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
+        var table = new DnsTable();
+        foreach (var network in carried.Values)
+            table.Networks[network.Number] = new NamedNetwork
+            {
+                Name = network.Name.ToLowerInvariant(), Internal = network.Internal, Names = NamesOn(network, view),
+            };
+
+        // Older managers do not send these settings.
+        var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
+            task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.ForeignDriver.Length > 0),
+            task.IsGuest));
+        foreach (var task in joining)
+            AddAsker(
+                task.Networks.Select(joined => new NetworkAddress
+                {
+                    Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
+                }),
+                stack: "", prepared[task.Task]);
+
+        // The managers' rows come last: a task that has ended is still among the joining, and its address is reused.
+        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
+            AddAsker(
+                task.Addresses, view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "",
+                prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
+        return table;
+
+        void AddAsker(IEnumerable<NetworkAddress> addresses, string stack, DnsClient? client)
+        {
+            var on = addresses.Where(address => carried.ContainsKey(address.Network)).ToArray();
+            var numbers = on.Select(address => carried[address.Network])
+                .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
+                .Select(network => network.Number).ToArray();
+            foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
+            {
+                table.Askers[text] = numbers;
+                if (client is null)
+                    table.Clients.Remove(text);
+                else
+                    table.Clients[text] = client;
+            }
+        }
+    }
+
+    /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
+    private static DnsClient? ClientOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isGuest) =>
+        servers.IsEmpty && !hasEngineNetwork && !isGuest
+            ? null
+            : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isGuest, isGuest);
+
+    private static Dictionary<string, NamedAddresses> NamesOn(RoutedNetwork network, NetworkView view)
+    {
+        var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
+
+        // What shares a network only because it publishes ports has no names there.
+        if (network.Ingress)
+            return names;
+        var tasks = view.Tasks.Values
+            .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
+            .Where(pair => pair.Address is not null)
+            .ToArray();
+        foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsGuest).OrderBy(pair => Rank(pair.Task)))
+        {
+            names.TryAdd(task.Name.ToLowerInvariant(), Named([address!], network, isTask: true));
+
+            // What a template calls it, {{.Task.Name}}, and the engine its container.
+            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address!], network));
+        }
+
+        var byService = tasks.ToLookup(pair => pair.Task.Service);
+        foreach (var service in view.Services.Values)
+            foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
+            {
+                var own = byService[service.Id]
+                    .Where(pair => pair.Task.Serves || (service.PublishesNotReady && pair.Task.IsWanted))
+                    .Select(pair => pair.Address!).ToArray();
+                var isVirtual = endpoint.Address.Length > 0;
+                var addresses = isVirtual
+                    ? Named([new NetworkAddress
+                    {
+                        Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6,
+                    }], network, isVirtual: true)
+                    : Named(own, network);
+                foreach (var name in endpoint.Aliases.Prepend(service.Name)
+                    .Select(name => name.ToLowerInvariant()).Distinct())
+                {
+                    Add(name, addresses);
+                    Add($"tasks.{name}", Named(own, network));
+                }
+            }
+
+        // A service's name hides a host name, which would bypass its load balancer.
+        var hosts = tasks.Where(pair => !pair.Task.IsGuest)
+            .SelectMany(pair => pair.Task.Aliases, (pair, alias) => (Alias: alias, Owner: pair))
+            .GroupBy(host => host.Alias.ToLowerInvariant(), host => host.Owner);
+        foreach (var host in hosts)
+        {
+            var best = host.Min(pair => Rank(pair.Task));
+            names.TryAdd(
+                host.Key, Named(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address!), network));
+        }
+
+        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsGuest: true, Name.Length: > 0 }))
+        {
+            Add(guest.Name.ToLowerInvariant(), Named([address!], network, isTask: true));
+            foreach (var alias in guest.Aliases)
+                Add(alias.ToLowerInvariant(), Named([address!], network));
+        }
+        return names;
+
+        // Services and attached containers may share an alias: it stands for all of them.
+        void Add(string name, NamedAddresses addresses) => names[name] =
+            names.TryGetValue(name, out var others)
+                ? new NamedAddresses(
+                    [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
+                    others.IsVirtual && addresses.IsVirtual, others.IsTask && addresses.IsTask)
+                : addresses;
+    }
+
+    /// <summary>Of tasks with one name, such as a task and its replacement, the lowest rank is meant.</summary>
+    private static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;
+
+    private static NamedAddresses Named(
+        IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>
+        new(
+            [.. addresses.Select(address => address.Address).Where(text => text.Length > 0)],
+            [.. addresses.Select(address => address.Address6).Where(text => text.Length > 0 && !network.HidesIpv6)],
+            isVirtual, isTask);
+}

@@ -1,0 +1,68 @@
+using Orchestrator.Networking.Linux;
+
+namespace Orchestrator.Networking.Firewall;
+
+/// <summary>
+/// Lets what belongs to the networks through the host's own firewall, as <c>iptables</c> has it: Docker and ufw drop
+/// what the host forwards, ufw also what comes in.
+/// </summary>
+internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings settings)
+{
+    /// <summary>Both programs say it of rules that are not theirs.</summary>
+    private const string NotOurs = "use 'nft' tool";
+
+    private const string Ipv6Program = "ip6tables";
+    private static readonly ImmutableArray<string> Programs = ["iptables", Ipv6Program];
+
+    /// <summary>Changes nothing when all is well.</summary>
+    /// <param name="innerPort">UDP port that takes what comes out of the tunnel; 0: there is none</param>
+    internal async Task OpenAsync(int innerPort, CancellationToken ct)
+    {
+        try
+        {
+            await ApplyAsync(Plan, ct);
+        }
+        catch (NetworkException)
+        {
+            // A starting engine may have changed the chain between the listing and an insert by position.
+            await ApplyAsync(Plan, ct);
+        }
+
+        IEnumerable<string> Plan(string[] listing) => FirewallPlan.Open(listing, settings.TunnelDevice, innerPort);
+    }
+
+    /// <returns>whether nothing is missing</returns>
+    internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
+    {
+        foreach (var program in Present())
+            if (FirewallPlan.Open(await RulesAsync(program, ct), settings.TunnelDevice, innerPort).Any())
+                return false;
+        return true;
+    }
+
+    internal Task CloseAsync(CancellationToken ct) =>
+        ApplyAsync(listing => FirewallPlan.Close(listing, settings.TunnelDevice), ct);
+
+    private async Task ApplyAsync(Func<string[], IEnumerable<string>> plan, CancellationToken ct)
+    {
+        foreach (var program in Present())
+            foreach (var command in plan(await RulesAsync(program, ct)))
+                await programs.RunAsync(settings.HostSpace, [program, "-w", .. command.Split(' ')], "", ct);
+    }
+
+    /// <returns>empty for a firewall that somebody wrote with nft: it is that one's to open</returns>
+    private async Task<string[]> RulesAsync(string program, CancellationToken ct)
+    {
+        try
+        {
+            return (await programs.RunAsync(settings.HostSpace, [program, "-w", "-S"], "", ct)).Split('\n');
+        }
+        catch (NetworkException e) when (e.Message.Contains(NotOurs, StringComparison.Ordinal))
+        {
+            return [];
+        }
+    }
+
+    private IEnumerable<string> Present() =>
+        Programs.Where(program => (settings.HasIpv6 || program != Ipv6Program) && ProgramFiles.Has(program));
+}

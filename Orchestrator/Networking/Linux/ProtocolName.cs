@@ -1,0 +1,14 @@
+using Orchestrator.Model;
+
+namespace Orchestrator.Networking.Linux;
+
+/// <summary>Protocols of published ports as rules and people name them.</summary>
+internal static class ProtocolName
+{
+    internal static string Of(PortProtocol protocol) => protocol switch
+    {
+        PortProtocol.Tcp => "tcp",
+        PortProtocol.Udp => "udp",
+        PortProtocol.Sctp => "sctp",
+    };
+}

@@ -1,0 +1,123 @@
+using System.Net;
+using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Consensus;
+using Orchestrator.Consensus.Core;
+using Orchestrator.Dispatching;
+using Orchestrator.Hooks;
+using Orchestrator.Infrastructure;
+using Orchestrator.Managers;
+using Orchestrator.Model;
+using Orchestrator.Networking.Routing;
+using Orchestrator.Orchestration;
+using Orchestrator.Primitives;
+using Orchestrator.Store;
+
+namespace Orchestrator.Roles;
+
+/// <summary>All that a manager does because it leads. It is made anew for each leadership and ends with it.</summary>
+internal sealed class LeaderLoops
+{
+    private readonly Leadership _leadership;
+    private readonly StateStore _store;
+    private readonly RaftNode _node;
+    private readonly FencedProposer _fenced;
+    private readonly LevelGuard _proposer;
+    private readonly HostContext _context;
+
+    public LeaderLoops(Leadership leadership, StateStore store, RaftNode node, HostContext context)
+    {
+        (_leadership, _store, _node, _context) = (leadership, store, node, context);
+        _fenced = new FencedProposer(node, leadership);
+        _proposer = new LevelGuard(store, _fenced);
+        Dispatcher = new Dispatcher(
+            new DispatchingContext(store, _proposer, context.Time, context.Ids)
+            {
+                ManagerAddresses = () =>
+                [
+                    .. node.Status.Membership.Members.Select(member => member.Address).Where(known => known.Length > 0),
+                ],
+                Incarnation = node.Status.Membership.Incarnation,
+                Term = leadership.Term,
+                Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
+                ProbeDataPaths = new DataPathProbe(context.Time).RunAsync,
+                IsMember = id => ManagerRecognition.IsMember(node.Status, id),
+            },
+            context.Logging.CreateLogger<Dispatcher>());
+    }
+
+    public Dispatcher Dispatcher { get; }
+
+    /// <summary>Until the leadership is lost, or until cancelled.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
+        await using var loops = new LoopGroup(_context, _context.Logging.CreateLogger<LeaderLoops>());
+        IController[] controllers =
+        [
+            new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
+            new RebalancingController(), new NetworkController(), new VolumeController(),
+        ];
+        foreach (var controller in controllers)
+            loops.Start(controller.Name, LoopOf(controller).RunAsync);
+        loops.Start("dispatcher", Dispatcher.RunAsync);
+        loops.Start("managers", Keeper().RunAsync);
+        loops.Start("level", Levels().RunAsync);
+        loops.Start("addresses", FollowMembersAsync);
+        loops.Start("news", SayWhoLeadsAsync);
+        loops.Start("hooks", TellHooksAsync);
+        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task FollowMembersAsync(CancellationToken ct)
+    {
+        await foreach (var _ in _node.WatchAsync(ct))
+            Dispatcher.ManagersChanged();
+        // The log has ended, and says why itself.
+        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
+    }
+
+    /// <summary>Once, for the cluster's events.</summary>
+    private async Task SayWhoLeadsAsync(CancellationToken ct)
+    {
+        var status = _node.Status;
+        try
+        {
+            // The first leader of a cluster has no row yet, and is told as a new node.
+            if (status.Membership.Find(status.Self) is { } self
+                && _store.Current.Node(new NodeId(self.Node)) is not null)
+                await _fenced.ProposeAsync(new Transaction { At = _context.Now, Leader = self.Node }, ct);
+        }
+        catch (ProposalException)
+        {
+            // Nobody leads: the next one will say so.
+        }
+        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
+    }
+
+    private async Task TellHooksAsync(CancellationToken ct)
+    {
+        using var sender = new HookSender(ManagerAddresses, _context.Time);
+        await new HookLoop(new HookContext(_store, _proposer, sender, _context.Time)).RunAsync(ct);
+    }
+
+    private IEnumerable<IPAddress> ManagerAddresses() => _node.Status.Membership.Members
+        .Select(member => IPEndPoint.TryParse(member.Address, out var known) ? known.Address : null)
+        .OfType<IPAddress>();
+
+    private ManagerLoop Keeper() => new(_node, _store, _proposer, _context.Logging.CreateLogger<ManagerLoop>());
+
+    private LevelLoop Levels() => new(
+        _node, _store, _fenced,
+        (state, level) => FormatMigration.To(level, state, new NetworkId(_context.Ids.Next()), _context.Now),
+        _context.Logging.CreateLogger<LevelLoop>());
+
+    private ControllerLoop LoopOf(IController controller)
+    {
+        // Each loop has its own: Random is not for several threads.
+        var random = new Random(RandomNumberGenerator.GetInt32(int.MaxValue));
+        var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble);
+        return new ControllerLoop(controller, context, _context.Logging.CreateLogger<ControllerLoop>());
+    }
+}

@@ -1,0 +1,123 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Logs;
+using Orchestrator.Consensus.Log;
+using Orchestrator.Consensus.Transport;
+using Orchestrator.Dispatching;
+using Orchestrator.Infrastructure;
+using Orchestrator.Managers;
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Security;
+using Orchestrator.Store;
+
+namespace Orchestrator.Roles;
+
+/// <summary>A manager: its role, and its door to the cluster.</summary>
+internal sealed class RunningManager : IAsyncDisposable
+{
+    private static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(3);
+
+    private readonly ClusterServer _server;
+    private readonly HostContext _context;
+    private ManagerReplica? _role;
+
+    private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
+    {
+        (_server, Address, _context) = (server, address, context);
+        Logs = new DispatchedLogs(
+            () => Role.Dispatcher?.Logs, new LogRelay(identity, context.Time, () => Role.LeaderAddress));
+    }
+
+    public ManagerReplica Role => _role ?? throw new InvariantException("a manager's role starts right after its door");
+
+    public ITaskLogs Logs { get; }
+
+    /// <summary>Where it listens for the cluster, with the real port.</summary>
+    public IPEndPoint EndPoint => _server.EndPoint;
+
+    /// <summary><c>ip:port</c> where others reach it.</summary>
+    public string Address { get; }
+
+    /// <summary>Where this host's own agent reaches it.</summary>
+    public string LocalAddress
+    {
+        get
+        {
+            var any = EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any);
+            return new IPEndPoint(any ? IPAddress.Loopback : EndPoint.Address, EndPoint.Port).ToString();
+        }
+    }
+
+    /// <summary>Listens, and then takes part in the managers' group.</summary>
+    /// <exception cref="IOException">the address cannot be listened on</exception>
+    /// <exception cref="LogException">the log cannot be used</exception>
+    public static async Task<RunningManager> OpenAsync(
+        ManagerOptions options, LiveIdentity identity, HostContext context)
+    {
+        // The door first: what it is reached under is part of the member. Until there is one, callers are told to wait.
+        RunningManager? side = null;
+        var store = new StateStore();
+        var logger = context.Logging.CreateLogger<RunningManager>();
+        var server = await ClusterServer.StartAsync(options.Addresses.Listen, identity, context, routes =>
+        {
+            DispatchingEndpoints.Map(
+                routes, store, () => side?._role?.Dispatcher, () => side?._role?.LeaderAddress ?? "");
+            LeaderEndpoint.Map(
+                routes, (term, ct) => side?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
+            GroupEndpoints.Map(routes, () => side?._role?.Admission);
+            PeerEndpoint.Map(routes, () => side?._role?.Receiver, logger);
+            PeerLinksEndpoint.Map(
+                routes, () => side?._role?.Node.Status, peer => side?._role?.IsManager(peer) ?? false, context.Time);
+        });
+        side = new RunningManager(
+            server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
+        try
+        {
+            side._role = ManagerReplica.Start(store, side.Address, options, identity, context);
+            return side;
+        }
+        catch
+        {
+            await side.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>So that whoever has made a cluster finds its first node ready; not for long.</summary>
+    public async Task UntilReadyAsync(NodeId node, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(ReadyLimit, _context.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        try
+        {
+            await foreach (var change in Role.Store.WatchAsync(0, either.Token))
+                if (change.Snapshot.Node(node) is { IsReady: true })
+                    return;
+        }
+        catch (OperationCanceledException)
+        {
+            // It is a node all the same.
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _server.DisposeAsync();
+        if (_role is not null)
+            await _role.DisposeAsync();
+    }
+}
+
+/// <summary>How a manager is set up on this host.</summary>
+internal sealed record ManagerOptions(AddressChoice Addresses)
+{
+    /// <summary>Who it is in the group when its log is empty; null: the first of a new group.</summary>
+    public NewMember? IfNew { get; init; }
+
+    /// <summary>Where other managers were last heard of, <c>ip:port</c>.</summary>
+    public Func<IEnumerable<string>> Managers { get; init; } = static () => [];
+
+    /// <summary>Told when this member was removed from the group.</summary>
+    public Action Removed { get; init; } = static () => { };
+}
