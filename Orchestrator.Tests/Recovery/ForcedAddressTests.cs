@@ -8,7 +8,7 @@ using Orchestrator.Model;
 using Orchestrator.NodeMembership;
 using Orchestrator.Recovery;
 using Orchestrator.Roles;
-using StoredNode = StoredNode;
+using StoredNode = Orchestrator.Configuration.StoredNode;
 
 namespace Orchestrator.Tests.Recovery;
 
