@@ -33,6 +33,16 @@ public sealed class EventLogTests
     }
 
     [Test]
+    public void Two_successors_of_one_log_do_not_affect_each_other()
+    {
+        var log = EventLog.Empty.With([.. Enumerable.Range(0, 100).Select(number => At(1, 0, number))]);
+        var (first, second) = (log.With([At(2, 0), At(3, 0)]), log.With([At(4, 0)]));
+        Assert.That(log.Behind(EventPlace.Behind(1)), Is.Empty);
+        Assert.That(Shown(first.Behind(EventPlace.Behind(1))), Is.EqualTo("2-0 3-0"));
+        Assert.That(Shown(second.Behind(EventPlace.Behind(1))), Is.EqualTo("4-0"));
+    }
+
+    [Test]
     public void A_snapshot_has_them_all()
     {
         var log = EventLog.Empty.With([At(1, 0), At(2, 1)]).With([At(3, 24.5)]);

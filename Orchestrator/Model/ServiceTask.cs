@@ -9,6 +9,12 @@ namespace Orchestrator.Model;
 [MessagePackObject]
 public sealed record ServiceTask : IStoreObject
 {
+    // Packed: a manager holds up to a million tasks, and copies one at each change.
+    private readonly string? _nodeId;
+    private readonly string? _onlyNode;
+    private readonly PackedTime _staysUntil;
+    private readonly PackedTime _runningSince;
+
     [Key(0)] public required TaskId Id { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
@@ -22,7 +28,7 @@ public sealed record ServiceTask : IStoreObject
     [Key(4)] public ulong Revision { get; init; }
 
     /// <summary>Where it runs; null until the scheduler has placed it.</summary>
-    [Key(5)] public NodeId? NodeId { get; init; }
+    [Key(5)] public NodeId? NodeId { get => NodeOf(_nodeId); init => _nodeId = value?.Value; }
 
     /// <summary>What managers want; written by managers only.</summary>
     [Key(6)] public TaskState Desired { get; init; } = TaskState.Running;
@@ -42,7 +48,7 @@ public sealed record ServiceTask : IStoreObject
     [Key(10)] public Eviction? Eviction { get; init; }
 
     /// <summary>A gentle eviction was given up: it is not moved again by itself before this moment.</summary>
-    [Key(11)] public DateTimeOffset? StaysUntil { get; init; }
+    [Key(11)] public DateTimeOffset? StaysUntil { get => _staysUntil.Value; init => _staysUntil = new(value); }
 
     /// <summary>
     /// An address for each of its networks, given with its node. Its own as long as it holds resources there.
@@ -50,10 +56,10 @@ public sealed record ServiceTask : IStoreObject
     [Key(12)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
     /// <summary>When the managers first heard that it runs; null: not yet, or an older leader wrote it.</summary>
-    [Key(13)] public DateTimeOffset? RunningSince { get; init; }
+    [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
     /// <summary>For services with a task on each node: it runs on this one or nowhere. Else null.</summary>
-    [Key(14)] public NodeId? OnlyNode { get; init; }
+    [Key(14)] public NodeId? OnlyNode { get => NodeOf(_onlyNode); init => _onlyNode = value?.Value; }
 
     /// <summary>The <see cref="JobRun"/> that it is a part of; 0 when its service is no job.</summary>
     [Key(15)] public ulong Run { get; init; }
@@ -73,6 +79,8 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>From the eviction's moment on it has to leave its node.</summary>
     public ServiceTask Evicted(Eviction eviction) =>
         this with { Meta = Meta.Touched(eviction.At), Eviction = eviction };
+
+    private static NodeId? NodeOf(string? id) => id is null ? null : new NodeId(id);
 }
 
 /// <summary>What a task is one of: tasks of the same service and slot follow each other.</summary>

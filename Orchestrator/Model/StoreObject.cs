@@ -52,12 +52,16 @@ public enum Table
 [MessagePackObject]
 public sealed record ObjectMeta
 {
+    // UTC ticks take half the space of a DateTimeOffset, whose offset is never stored.
+    private readonly long _created;
+    private readonly long _updated;
+
     /// <summary>The log index that wrote the object; set by Apply, whatever the proposer wrote.</summary>
     [Key(0)] public ulong Version { get; init; }
 
-    [Key(1)] public DateTimeOffset CreatedAt { get; init; }
+    [Key(1)] public DateTimeOffset CreatedAt { get => new(_created, TimeSpan.Zero); init => _created = value.UtcTicks; }
 
-    [Key(2)] public DateTimeOffset UpdatedAt { get; init; }
+    [Key(2)] public DateTimeOffset UpdatedAt { get => new(_updated, TimeSpan.Zero); init => _updated = value.UtcTicks; }
 
     public static ObjectMeta New(DateTimeOffset now) => new() { CreatedAt = now, UpdatedAt = now };
 

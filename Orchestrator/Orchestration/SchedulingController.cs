@@ -84,12 +84,12 @@ public sealed class SchedulingController : IController
     private static IEnumerable<ImmutableArray<Placed>> InParts(ImmutableArray<Placed> placed)
     {
         var (start, bytes) = (0, 0);
-        var nodes = new HashSet<NodeId>();
+        var nodes = new HashSet<Node>(ReferenceEqualityComparer.Instance);
         for (var at = 0; at < placed.Length; at++)
         {
             bytes += RowBytes + (AttemptBytes * (placed[at].Task.Restart?.Attempts.Length ?? 0))
                 + (AddressBytes * placed[at].Addresses.Length) + (RowBytes * placed[at].Volumes.Length);
-            nodes.Add(placed[at].Node.Id);
+            nodes.Add(placed[at].Node);
             if (bytes < PartBytes && nodes.Count < MostNodesInOnePart && at + 1 < placed.Length)
                 continue;
             yield return placed[start..(at + 1)];
@@ -103,17 +103,19 @@ public sealed class SchedulingController : IController
     /// </summary>
     private static Transaction Assign(ImmutableArray<Placed> part, DateTimeOffset now)
     {
-        var nodes = part.Select(placed => placed.Node).DistinctBy(node => node.Id).Select(Change.Require);
+        var status = new TaskStatus
+        {
+            State = TaskState.Assigned, Timestamp = now, Message = "scheduler assigned task to node",
+        };
+        var nodes = part.Select(placed => placed.Node).Distinct<Node>(ReferenceEqualityComparer.Instance)
+            .Select(Change.Require);
         var tasks = part.Select(placed => Change.Update(placed.Task with
         {
             NodeId = placed.Node.Id,
             Grant = placed.Grant,
             Addresses = placed.Addresses,
             Meta = placed.Task.Meta.Touched(now),
-            Status = new TaskStatus
-            {
-                State = TaskState.Assigned, Timestamp = now, Message = "scheduler assigned task to node",
-            },
+            Status = status,
         }));
         // Of a volume that several tasks share, the row with the most slots is the newest.
         var volumes = part.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)

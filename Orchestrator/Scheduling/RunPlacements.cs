@@ -6,27 +6,37 @@ namespace Orchestrator.Scheduling;
 /// <summary>What a run has placed so far.</summary>
 internal sealed class RunPlacements
 {
-    /// <summary>Each with where the one before it of the same service is, or -1.</summary>
-    private readonly List<(ServiceTask Task, int Node, int Before)> _all = [];
-    private readonly Dictionary<ServiceId, int> _lastOfService = [];
+    private readonly List<(ServiceTask Task, int Node)> _all = [];
+
+    /// <summary>For each indexed placement, the position of the previous one of its service, or -1.</summary>
+    private readonly List<int> _previous = [];
+    private readonly Dictionary<string, int> _lastOfService = new(StringComparer.Ordinal);
 
     public int Count => _all.Count;
 
-    public (ServiceTask Task, int Node) this[int at] => (_all[at].Task, _all[at].Node);
+    public (ServiceTask Task, int Node) this[int at] => _all[at];
 
     /// <param name="task">as it was before it had a node</param>
     /// <param name="node">index of its candidate</param>
-    public void Add(ServiceTask task, int node)
-    {
-        ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastOfService, task.ServiceId, out var isKnown);
-        _all.Add((task, node, isKnown ? last : -1));
-        last = _all.Count - 1;
-    }
+    public void Add(ServiceTask task, int node) => _all.Add((task, node));
 
     /// <summary>Latest first.</summary>
     public IEnumerable<(ServiceTask Task, int Node)> Of(ServiceId service)
     {
-        for (var at = _lastOfService.GetValueOrDefault(service, -1); at >= 0; at = _all[at].Before)
+        UpdateIndex();
+        for (var at = _lastOfService.GetValueOrDefault(service.Value, -1); at >= 0; at = _previous[at])
             yield return this[at];
+    }
+
+    /// <summary>On demand: a run of new services without affinities never looks one up.</summary>
+    private void UpdateIndex()
+    {
+        for (var at = _previous.Count; at < _all.Count; at++)
+        {
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(
+                _lastOfService, _all[at].Task.ServiceId.Value, out var isKnown);
+            _previous.Add(isKnown ? last : -1);
+            last = at;
+        }
     }
 }

@@ -125,6 +125,7 @@ public sealed class Scheduler
                 groups.Add(new TaskGroup(request, isUpdate ? 0 : first.Meta.CreatedAt.UtcTicks, from, to)
                 {
                     Priority = Priority.Of(state, first),
+                    IsWholeService = state.TasksOf(first.ServiceId).Count == to - from,
                 });
             }
         }
@@ -178,6 +179,9 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Since,
     : IComparable<TaskGroup>
 {
     public Priority Priority { get; init; }
+
+    /// <summary>The service has no other tasks, so there are no placements or failures to look up.</summary>
+    public bool IsWholeService { get; init; }
 
     public (ServiceId Service, ulong Revision) Key => (Request.Service, Request.Revision);
 

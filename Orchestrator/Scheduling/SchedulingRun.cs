@@ -32,7 +32,9 @@ internal sealed class SchedulingRun(
     {
         Array.Resize(ref _nodes, tasks.Length);
         var needed = these.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(these.Request);
-        var group = StandingOf(these.Request);
+        var group = these.IsWholeService
+            ? new SpecialNodes(these.Request, _table, _neighbours, networks)
+            : StandingOf(these.Request);
         if (tasks[these.From].OnlyNode is not null)
             return PlaceEachOnItsNode(tasks, these, group, needed);
         for (var at = these.From; at < these.To; at++)

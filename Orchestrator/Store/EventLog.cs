@@ -14,11 +14,13 @@ public sealed class EventLog
     /// <summary>Of events: some 10 MiB.</summary>
     public const int Limit = 20_000;
 
-    public static EventLog Empty { get; } = new([], EventPlace.Beginning, DateTimeOffset.MinValue);
+    public static EventLog Empty { get; } =
+        new(ArraySegment<ClusterEvent>.Empty, EventPlace.Beginning, DateTimeOffset.MinValue);
 
-    private readonly ImmutableList<ClusterEvent> _events;
+    /// <summary>Successive logs share one array. Each slot is written once, past the end of existing logs.</summary>
+    private readonly ArraySegment<ClusterEvent> _events;
 
-    private EventLog(ImmutableList<ClusterEvent> events, EventPlace forgotten, DateTimeOffset forgottenAt) =>
+    private EventLog(ArraySegment<ClusterEvent> events, EventPlace forgotten, DateTimeOffset forgottenAt) =>
         (_events, Forgotten, ForgottenAt) = (events, forgotten, forgottenAt);
 
     /// <summary>The last place of which nothing is known any more; all that happened behind it is here.</summary>
@@ -28,29 +30,30 @@ public sealed class EventLog
     public DateTimeOffset ForgottenAt { get; }
 
     /// <summary>Of the newest event, kept or not.</summary>
-    public DateTimeOffset NewestAt => _events.IsEmpty ? ForgottenAt : _events[^1].At;
+    public DateTimeOffset NewestAt => _events.Count == 0 ? ForgottenAt : _events[^1].At;
 
     /// <summary>Nothing is known of what happened until that index.</summary>
-    public static EventLog Behind(ulong index, DateTimeOffset at) => new([], EventPlace.Behind(index), at);
+    public static EventLog Behind(ulong index, DateTimeOffset at) =>
+        new(ArraySegment<ClusterEvent>.Empty, EventPlace.Behind(index), at);
 
     public static EventLog Of(EventImage image) =>
-        new([.. image.Events], image.Forgotten, image.ForgottenAt);
+        new(image.Events.ToArray(), image.Forgotten, image.ForgottenAt);
 
     public EventImage ToImage() => new() { Events = [.. _events], Forgotten = Forgotten, ForgottenAt = ForgottenAt };
 
     /// <summary>With these behind the others, and without those that are too old or too many then.</summary>
-    public EventLog With(IReadOnlyCollection<ClusterEvent> news)
+    public EventLog With(IReadOnlyList<ClusterEvent> news)
     {
         if (news.Count == 0)
             return this;
-        var all = _events.AddRange(news);
+        var all = Append(news);
         var newest = all[^1].At;
         var gone = Math.Max(0, all.Count - Limit);
         while (newest - all[gone].At > Age)
             gone++;
         return gone == 0
             ? new EventLog(all, Forgotten, ForgottenAt)
-            : new EventLog(all.RemoveRange(0, gone), all[gone - 1].Place, all[gone - 1].At);
+            : new EventLog(all.Slice(gone), all[gone - 1].Place, all[gone - 1].At);
     }
 
     /// <summary>All that are kept and happened behind that place. Nothing is copied: many ask for the first ones only.
@@ -70,6 +73,22 @@ public sealed class EventLog
     /// <summary>Null when it is not kept any more, or never was.</summary>
     public ClusterEvent? Find(EventPlace place) =>
         FirstBehind(place.JustBefore) is { } found && found.Place == place ? found : null;
+
+    private ArraySegment<ClusterEvent> Append(IReadOnlyList<ClusterEvent> added)
+    {
+        var (array, start, count) = (_events.Array!, _events.Offset, _events.Count + added.Count);
+        // Only the first successor of this log can claim the free slots; any other one makes a copy.
+        if (start + count > array.Length
+            || Interlocked.CompareExchange(ref array[start + _events.Count], added[0], null!) is not null)
+        {
+            // The spare slots also bound how many dropped events the array keeps alive.
+            (array, start) = (new ClusterEvent[count + (count / 8)], 0);
+            _events.CopyTo(array);
+        }
+        for (var at = 0; at < added.Count; at++)
+            array[start + _events.Count + at] = added[at];
+        return new(array, start, count);
+    }
 
     /// <summary>Of the first event behind that place.</summary>
     private int Position(EventPlace place)

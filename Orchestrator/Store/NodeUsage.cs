@@ -44,6 +44,8 @@ public sealed record NodeUsage
     public NodeUsage WithTask(ServiceSpec spec, ServiceTask task, int sign)
     {
         var next = With(spec, task.Grant, sign);
+        if (task.Status.Ports.IsEmpty)
+            return next;
         foreach (var port in HostPort.PickedFor(task, spec))
             next = next with { Ports = Count(next.Ports, port, sign) };
         return next;

@@ -54,7 +54,7 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
 
     public SortedMapBuilder<ServiceTask> Failed => _failed ??= content.Failed.ToBuilder();
 
-    public bool IsEmpty => Revisions.IsEmpty && (_tasks?.Count ?? content.Tasks.Count) == 0;
+    public bool IsEmpty => (_tasks?.Count ?? content.Tasks.Count) == 0 && Revisions.IsEmpty;
 
     /// <param name="change">of the tasks that hold resources on the node</param>
     public void CountPlaced(string node, int change)

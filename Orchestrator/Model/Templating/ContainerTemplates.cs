@@ -5,12 +5,18 @@ namespace Orchestrator.Model.Templating;
 /// <summary>Where in a container's spec templates may be.</summary>
 internal static class ContainerTemplates
 {
+    /// <summary>False if there is certainly no template. Unlike <see cref="Map"/>, it copies nothing.</summary>
+    public static bool MayHaveAny(ContainerSpec spec) =>
+        !spec.Mounts.IsEmpty || HasAction(spec.Hostname) || spec.Env.Any(HasAction);
+
     public static ContainerSpec Map(ContainerSpec spec, Func<string, string> expand) => spec with
     {
         Hostname = Named("hostname", spec.Hostname, expand),
         Env = [.. spec.Env.Select(entry => MapEnv(entry, expand))],
         Mounts = [.. spec.Mounts.Select(mount => MapMount(mount, expand))],
     };
+
+    private static bool HasAction(string text) => text.Contains("{{", StringComparison.Ordinal);
 
     private static string MapEnv(string entry, Func<string, string> expand)
     {

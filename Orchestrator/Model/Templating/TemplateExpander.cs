@@ -70,6 +70,8 @@ public static class TemplateExpander
     /// </summary>
     public static bool HasConditions(ContainerSpec spec)
     {
+        if (!ContainerTemplates.MayHaveAny(spec))
+            return false;
         var found = false;
         ContainerTemplates.Map(spec, text =>
         {

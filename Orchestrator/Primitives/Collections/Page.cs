@@ -34,14 +34,19 @@ internal struct Slots<TValue>
     /// <summary>Where the key is, or the complement of where it belongs.</summary>
     public readonly int Find(in SortKey key)
     {
-        var items = Items;
-        var low = 0;
-        var high = Count - 1;
+        // Pages of a large map are seldom cached. This scan loads their cache lines in parallel, where a binary search
+        // would wait for each in turn. Only the slots with the key's head remain to be searched.
+        var items = new ReadOnlySpan<Slot<TValue>>(Items, 0, Count);
+        var (low, high, head) = (0, -1, key.Head);
+        foreach (ref readonly var slot in items)
+        {
+            low += slot.Head < head ? 1 : 0;
+            high += slot.Head <= head ? 1 : 0;
+        }
         while (low <= high)
         {
             var middle = (low + high) >> 1;
-            ref readonly var slot = ref items[middle];
-            var order = SortKey.Compare(slot.Head, slot.Key, key);
+            var order = string.CompareOrdinal(items[middle].Key, key.Text);
             if (order == 0)
                 return middle;
             if (order < 0)
@@ -52,7 +57,7 @@ internal struct Slots<TValue>
         return ~low;
     }
 
-    public readonly Slots<TValue> Copy() => new() { Items = (Slot<TValue>[])Items.Clone(), Count = Count };
+    public readonly Slots<TValue> Copy() => new() { Items = Items.AsSpan().ToArray(), Count = Count };
 
     public void Insert(int at, in SortKey key, TValue value)
     {
