@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # Measures, one JSON line a figure on stdout: {"figure":"…","value":…,"unit":"…"}.
 #
-#   scripts/bench.sh                 everything but fleet
+#   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network (these need root and dockerd), api, daemon, metrics,
-#                                    page, raft, scheduler, fleet
+#                                    page, raft, scheduler, fleet, micro
+#   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
+#
+# micro: every other test of the category Benchmark. These measure single components, and print text to stderr.
 #
 # scheduler: in memory, without daemons, but for raft_placements_per_s: three managers, two of them processes of their
 # own, and a session of each of 1000 simulated agents; it wants an idle machine. The largest cluster runs in a process
@@ -13,6 +16,7 @@
 # beside it come over gRPC from another process (a Debian package, installed when this runs as root; else its figures
 # are left out), and those of three members of the package DotNext.Net.Cluster, as ours, from its leader's process. What
 # clients of our API get is raft.api_creates_per_s: HTTP, JSON, validation, two objects a create.
+# SWARMNET_BENCH_PEERS=0 leaves out etcd and DotNext.
 #
 # fleet: three managers as three processes, and simulated nodes in another one. First 1000 nodes with 50,000 tasks that are
 # only kept going, and a large update; then 6100 nodes that get a million tasks. It tells on stderr how far it is, and
@@ -25,15 +29,23 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
-declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=LifecycleBenchmark [network]=NetworkBenchmark
+# Prefixes of test names. Each prefix runs in its own process.
+declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=LifecycleBenchmark
+  [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
   [api]=ServiceCreateBenchmark [daemon]=DaemonBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
-  [scheduler]=SchedulerBenchmark [fleet]=FleetSteadyBenchmark)
-usual=(start lifecycle network api daemon metrics page raft scheduler)
-names=("$@")
-[ $# -gt 0 ] || names=("${usual[@]}")
+  [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
+  [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
+names=(start lifecycle network api daemon metrics page raft scheduler)
+all=("${names[@]}" fleet micro)
+if [ "${1:-}" = --smoke ]; then
+  shift
+  names=("${all[@]}")
+  export SWARMNET_BENCH_SMOKE=1 SWARMNET_FLEET_TASKS=500 SWARMNET_FLEET_NODES=10
+fi
+[ $# = 0 ] || names=("$@")
 for name in "${names[@]}"; do
-  [ -n "${fixtures[$name]:-}" ] ||
-    { echo "bench.sh: no figures named '$name'; there are: ${usual[*]} fleet" >&2; exit 2; }
+  [ "$name" = micro ] || [ -n "${fixtures[$name]:-}" ] ||
+    { echo "bench.sh: unknown benchmark '$name'; choose from: ${all[*]}" >&2; exit 2; }
 done
 
 log=$(mktemp)
@@ -45,19 +57,29 @@ if [ -z "${SWARMNET_BINARY:-}" ]; then
 fi
 dotnet build Orchestrator.Tests -c Release -v q >&2
 
-measure() {
+run_tests() {
   : >"$SWARMNET_BENCH_OUT"
-  dotnet test Orchestrator.Tests -c Release --no-build --logger "console;verbosity=normal" \
-    --filter "FullyQualifiedName~Benchmarks.$1" -- NUnit.ExplicitMode=Relaxed 2>&1 |
+  dotnet test Orchestrator.Tests/bin/Release/net10.0/Orchestrator.Tests.dll --logger "console;verbosity=normal" \
+    --filter "TestCategory=Benchmark$1" -- NUnit.ExplicitMode=Relaxed 2>&1 |
     tee "$log" | { grep --line-buffered '^ *fleet: ' || true; } >&2 ||
     { cat "$SWARMNET_BENCH_OUT"; cat "$log" >&2; exit 1; }
+}
+
+measure() {
+  run_tests "&FullyQualifiedName~Benchmarks.$1"
   [ -s "$SWARMNET_BENCH_OUT" ] || { echo "bench.sh: $1 gave no figures" >&2; cat "$log" >&2; exit 1; }
   cat "$SWARMNET_BENCH_OUT"
 }
 
 for name in "${names[@]}"; do
   case $name in
-    raft) command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
+    micro)
+      read -ra named <<<"${fixtures[*]}"
+      run_tests "$(printf '&FullyQualifiedName!~Benchmarks.%s' "${named[@]}")"
+      cat "$log" >&2
+      grep -q '^ *Passed ' "$log" || { echo "bench.sh: micro ran no benchmark" >&2; exit 1; }
+      continue ;;
+    raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
     start | lifecycle | network)
       scripts/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
@@ -69,11 +91,12 @@ for name in "${names[@]}"; do
   # Managers and thousands of nodes share this machine: none is to be taken for lost because it has to wait for a processor.
   # OpenSSL's own choice of curves, since a host's may cost ten times as much for each session.
   case $name in page | fleet) export SWARMNET_RAFT_ELECTION=5s OPENSSL_CONF=/dev/null ;; esac
-  measure "${fixtures[$name]}"
-  [ "$name" != network ] || { measure StartBenchmark.With_a_network; measure NetworkNewsBenchmark; }
-  [ "$name" != fleet ] || measure FleetGrowthBenchmark
+  for fixture in ${fixtures[$name]}; do
+    if [ "$fixture" = LargestSchedulerBenchmark ]; then
+      DOTNET_GCHeapHardLimit=0xE0000000 measure "$fixture"
+    else
+      measure "$fixture"
+    fi
+  done
   unset SWARMNET_RAFT_ELECTION OPENSSL_CONF
-  [ "$name" = scheduler ] || continue
-  DOTNET_GCHeapHardLimit=0xE0000000 measure LargestSchedulerBenchmark
-  measure PlacementBenchmark
 done

@@ -7,8 +7,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>Rates of the API over a store in memory, the clients on the same machine. Run by hand.</summary>
-[Explicit]
-[NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 public sealed class ApiBenchmarks
 {
     private const int Clients = 8;
@@ -27,7 +26,7 @@ public sealed class ApiBenchmarks
         await RateAsync(2_000, CreateAsync);
         var rate = await RateAsync(count, at => CreateAsync(at + 2_000));
         TestContext.Out.WriteLine($"{rate:F0} creates a second");
-        Assert.That(rate, Is.GreaterThan(1_000));
+        Assert.That(rate, Is.GreaterThan(BenchmarkSize.Of(1_000, smoke: 0)));
     }
 
     [TestCase(100, 5_000)]
@@ -38,13 +37,13 @@ public sealed class ApiBenchmarks
             await host.ApplyAsync(Change.Create(ApiHost.SampleNode($"node{at:D6}", $"host{at}")));
         var rate = await RateAsync(count, _ => host.Client.GetAsync("/v1.50/nodes"));
         TestContext.Out.WriteLine($"{rate:F0} lists of {nodes} nodes a second");
-        Assert.That(rate, Is.GreaterThan(50));
+        Assert.That(rate, Is.GreaterThan(BenchmarkSize.Of(50, smoke: 0)));
     }
 
     [Test]
     public async Task Tasks_of_one_service_are_found_among_many()
     {
-        for (var at = 0; at < 100; at++)
+        for (var at = 0; at < BenchmarkSize.Of(100, smoke: 8); at++)
         {
             var service = await host.CreateServiceAsync($"s{at}", 100);
             for (var slot = 1; slot <= 100; slot++)
@@ -53,7 +52,7 @@ public sealed class ApiBenchmarks
         var filters = Uri.EscapeDataString("""{"service":{"s7":true},"_up-to-date":{"true":true}}""");
         var rate = await RateAsync(2_000, _ => host.Client.GetAsync($"/v1.50/tasks?filters={filters}"));
         TestContext.Out.WriteLine($"{rate:F0} lists of 100 tasks out of 10000 a second");
-        Assert.That(rate, Is.GreaterThan(200));
+        Assert.That(rate, Is.GreaterThan(BenchmarkSize.Of(200, smoke: 0)));
     }
 
     private Task<HttpResponseMessage> CreateAsync(int at) => host.Client.PostAsync("/v1.50/services/create", new StringContent(
@@ -64,6 +63,7 @@ public sealed class ApiBenchmarks
 
     private static async Task<double> RateAsync(int count, Func<int, Task<HttpResponseMessage>> send)
     {
+        count = BenchmarkSize.Of(count, smoke: Clients);
         var next = -1;
         var started = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(async _ =>

@@ -5,11 +5,11 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>What an idle cluster of a manager and a worker costs, and how quickly the command line answers.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class DaemonBenchmark
 {
-    private const int Samples = 15;
-    private const int Runs = 20;
+    private static readonly int Samples = BenchmarkSize.Of(15, smoke: 1);
+    private static readonly int Runs = BenchmarkSize.Of(20, smoke: 1);
 
     [Test]
     public async Task Memory_and_node_ls()

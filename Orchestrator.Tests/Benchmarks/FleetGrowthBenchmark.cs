@@ -11,7 +11,7 @@ namespace Orchestrator.Tests.Benchmarks;
 /// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name another size. Out of time or memory it ends by itself,
 /// with the figures of what was reached.
 /// </remarks>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class FleetGrowthBenchmark
 {
     private const int TasksOfEach = 1000;

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Benchmarks;
 /// and whether any node loses its session while a large service is replaced.
 /// </summary>
 /// <remarks><c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name a smaller size.</remarks>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class FleetSteadyBenchmark
 {
     private const int TasksOfEach = 1000;
@@ -21,8 +21,8 @@ internal sealed class FleetSteadyBenchmark
     /// <summary>More than are written: reports gather at the nodes.</summary>
     private const int MostNewsPerSecond = 20_000;
 
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Settle = BenchmarkSize.Seconds(5);
+    private static readonly TimeSpan Turn = BenchmarkSize.Seconds(20);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(6);
 

@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>In a process of its own: what it takes at most is one of its figures.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class LargestSchedulerBenchmark
 {
     [Test]

@@ -10,12 +10,12 @@ namespace Orchestrator.Tests.Benchmarks;
 /// was lost. The engines' own Swarm mode does the same on the same hosts, with the same settings: no pulls, 1 s heartbeats
 /// and no restart delay.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class LifecycleBenchmark
 {
     private const int Hosts = 3;
-    private const int Replicas = 30;
-    private const int Rounds = 3;
+    private static readonly int Replicas = BenchmarkSize.Of(30, smoke: 3);
+    private static readonly int Rounds = BenchmarkSize.Of(3, smoke: 1);
 
     /// <summary>Without it Swarm mode contacts the registry for each task, which times out in the lab.</summary>
     private const string PreferOfflineImage = "DOCKER_SERVICE_PREFER_OFFLINE_IMAGE";

@@ -8,10 +8,10 @@ namespace Orchestrator.Tests.Benchmarks;
 /// One TCP stream on different ways between two hosts of a lab, in turns, so that what else happens on the machine hits all
 /// of them: compare the figures, do not quote them. All ends share one machine's processors.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class NetworkBenchmark
 {
-    private const int Rounds = 7;
+    private static readonly int Rounds = BenchmarkSize.Of(7, smoke: 1);
 
     private readonly List<Iperf> _ways = [];
     private LabCluster _cluster = null!;

@@ -13,15 +13,15 @@ namespace Orchestrator.Tests.Benchmarks;
 /// in a large cluster that is idle otherwise. The leader and the simulated nodes are in this process, two managers more are
 /// daemons; all share one machine.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class NetworkNewsBenchmark
 {
-    private const int Nodes = 50;
-    private const int Services = 1000;
+    private static readonly int Nodes = BenchmarkSize.Of(50, smoke: 5);
+    private static readonly int Services = BenchmarkSize.Of(1000, smoke: 5);
     private const int TasksOfEach = 10;
     private const int CreatedAtOnce = 20;
     private const int Warmup = 5;
-    private const int Changes = 50;
+    private static readonly int Changes = BenchmarkSize.Of(50, smoke: 1);
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();

@@ -5,13 +5,13 @@ using Orchestrator.Tests.Integration.Page;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>How soon the page of a large cluster is there, and how soon it shows a change.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class PageBenchmark
 {
-    private const int Nodes = 100;
-    private const int Services = 200;
+    private static readonly int Nodes = BenchmarkSize.Of(100, smoke: 5);
+    private static readonly int Services = BenchmarkSize.Of(200, smoke: 3);
     private const int Replicas = 50;
-    private const int Runs = 9;
+    private static readonly int Runs = BenchmarkSize.Of(9, smoke: 1);
 
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(4);
 

@@ -12,13 +12,13 @@ namespace Orchestrator.Tests.Benchmarks;
 /// and reports them running, through the log as well, while others are still placed. All of it shares one machine: the
 /// leader and the agents are in this process, the other managers are two daemons. Tasks of earlier rounds stay.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class PlacementBenchmark
 {
-    private const int Nodes = 1000;
-    private const int Services = 50;
-    private const int TasksOfEach = 1000;
-    private const int Rounds = 3;
+    private static readonly int Nodes = BenchmarkSize.Of(1000, smoke: 10);
+    private static readonly int Services = BenchmarkSize.Of(50, smoke: 2);
+    private static readonly int TasksOfEach = BenchmarkSize.Of(1000, smoke: 50);
+    private static readonly int Rounds = BenchmarkSize.Of(3, smoke: 1);
     private const int WarmupTasksOfEach = 200;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 

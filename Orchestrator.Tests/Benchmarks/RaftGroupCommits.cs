@@ -10,24 +10,26 @@ namespace Orchestrator.Tests.Benchmarks;
 /// etcd's are in this process, and come over gRPC without TLS. Every time the leader has applied a commit before the client
 /// goes on, and a majority has flushed it, as far as the peers keep their word.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class RaftGroupCommits
 {
     private const int Clients = 64;
-    private const int Rounds = 5;
-    private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(2);
+    private static readonly int Rounds = BenchmarkSize.Of(5, smoke: 1);
+    private static readonly TimeSpan Warmup = BenchmarkSize.Seconds(2);
 
     /// <summary>What one client needs is compiled anew while it is used; that takes the processors for a while.</summary>
-    private static readonly TimeSpan LongWarmup = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LongWarmup = BenchmarkSize.Seconds(10);
 
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Turn = BenchmarkSize.Seconds(3);
+
+    private static readonly bool WithPeers = Environment.GetEnvironmentVariable("SWARMNET_BENCH_PEERS") != "0";
 
     [Test]
     public async Task Rates_beside_etcd_and_DotNext()
     {
         await using var group = await RaftGroupHost.StartAsync(daemons: 2);
-        await using var dotNext = await DotNextGroup.StartAsync(RaftNodeOptions.DefaultSnapshotEntries);
-        await using var etcd = EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync() : null;
+        await using var dotNext = await StartDotNextAsync();
+        await using var etcd = WithPeers && EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync() : null;
         var writers = await RaftGroupWriters.CreateAsync(group, Clients);
         var ours = new List<double>();
         var theirs = new List<double>();
@@ -38,7 +40,9 @@ internal sealed class RaftGroupCommits
             var load = await RaftGroupLoad.RunAsync(Clients, time, writers.WriteAsync);
             var other = etcd is null ? null : await RaftGroupLoad.RunAsync(
                 Clients, time, client => etcd.PutAsync(client, RaftGroupWriters.CommandBytes));
-            var (perSecond, _) = await dotNext.LoadAsync(Clients, time, RaftGroupWriters.CommandBytes);
+            var (perSecond, _) = dotNext is null
+                ? default
+                : await dotNext.LoadAsync(Clients, time, RaftGroupWriters.CommandBytes);
             Assert.That(group.Leads, "another manager took over: the machine is too busy to measure");
             if (round < 0)
                 continue; // all are warm now
@@ -49,6 +53,8 @@ internal sealed class RaftGroupCommits
                 $"{load.PerSecond:0} commits/s, DotNext {perSecond:0}, etcd {other?.PerSecond:0}");
         }
         Figures.Report("raft.commits_per_s", Figures.Median(ours), "1/s");
+        if (dotNext is null)
+            return;
         Figures.Report("raft.dotnext_commits_per_s", Figures.Median(dotNexts), "1/s");
         Figures.Report("raft.vs_dotnext.ratio", Ratio(ours, dotNexts), "");
         if (etcd is null)
@@ -67,10 +73,13 @@ internal sealed class RaftGroupCommits
     public async Task Latency()
     {
         await using var group = await RaftGroupHost.StartAsync(daemons: 2);
-        await using var dotNext = await DotNextGroup.StartAsync(RaftNodeOptions.DefaultSnapshotEntries);
+        await using var dotNext = await StartDotNextAsync();
         var writers = await RaftGroupWriters.CreateAsync(group, Clients);
-        await dotNext.LoadAsync(Clients, Warmup, RaftGroupWriters.CommandBytes);
-        await dotNext.LoadAsync(1, LongWarmup, RaftGroupWriters.CommandBytes);
+        if (dotNext is not null)
+        {
+            await dotNext.LoadAsync(Clients, Warmup, RaftGroupWriters.CommandBytes);
+            await dotNext.LoadAsync(1, LongWarmup, RaftGroupWriters.CommandBytes);
+        }
         await RaftGroupLoad.RunAsync(Clients, Warmup, writers.WriteAsync);
         await RaftGroupLoad.RunAsync(1, LongWarmup, writers.WriteAsync);
         var other = group.Manager.Group.Status.Members.First(member => member.Node != group.Self);
@@ -83,7 +92,9 @@ internal sealed class RaftGroupCommits
             Assert.That(group.Leads, "another manager took over: the machine is too busy to measure");
             var flush = FlushSpeed.Measure(new PosixDisk(), group.Scratch, TimeProvider.System) / 1000;
             var trip = await RaftGroupPing.MeasureAsync(group, other);
-            var (_, median) = await dotNext.LoadAsync(1, Turn, RaftGroupWriters.CommandBytes);
+            var (_, median) = dotNext is null
+                ? default
+                : await dotNext.LoadAsync(1, Turn, RaftGroupWriters.CommandBytes);
             commits.Add(load.Median);
             floors.Add(flush + (2 * trip));
             dotNexts.Add(median);
@@ -92,8 +103,12 @@ internal sealed class RaftGroupCommits
         }
         Figures.Report("raft.commit_p50_ms", Figures.Median(commits), "ms");
         Figures.Report("raft.commit_p50_floor_ms", Figures.Median(floors), "ms");
-        Figures.Report("raft.dotnext_commit_p50_ms", Figures.Median(dotNexts), "ms");
+        if (dotNext is not null)
+            Figures.Report("raft.dotnext_commit_p50_ms", Figures.Median(dotNexts), "ms");
     }
+
+    private static async Task<DotNextGroup?> StartDotNextAsync() =>
+        WithPeers ? await DotNextGroup.StartAsync(RaftNodeOptions.DefaultSnapshotEntries) : null;
 
     private static double Ratio(List<double> ours, List<double> theirs) =>
         Figures.Median(ours.Zip(theirs, (our, their) => our / their));

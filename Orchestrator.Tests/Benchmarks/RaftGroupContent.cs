@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Benchmarks;
 /// </summary>
 internal static class RaftGroupContent
 {
-    public const int Services = 10_000;
+    public static readonly int Services = BenchmarkSize.Of(10_000, smoke: 50);
     public const int TasksOfEach = 10;
     private const int Nodes = 100;
     private const int ServicesAtOnce = 50;

@@ -6,13 +6,13 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>Three daemons, with the defaults for heartbeat and election, and clients of their API.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class RaftGroupLeaderLoss
 {
-    private const int Kills = 20;
+    private static readonly int Kills = BenchmarkSize.Of(20, smoke: 1);
     private const int Clients = 64;
-    private static readonly TimeSpan Warmup = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Warmup = BenchmarkSize.Seconds(3);
+    private static readonly TimeSpan Turn = BenchmarkSize.Seconds(5);
 
     private readonly List<DaemonProcess> _managers = [];
 

@@ -13,8 +13,8 @@ namespace Orchestrator.Tests.Benchmarks;
 /// </summary>
 internal static class RaftGroupPing
 {
-    private const int Warmup = 300;
-    private const int Rounds = 1001;
+    private static readonly int Warmup = BenchmarkSize.Of(300, smoke: 1);
+    private static readonly int Rounds = BenchmarkSize.Of(1001, smoke: 3);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     /// <summary>The median, in milliseconds.</summary>

@@ -6,14 +6,14 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>What a large state costs managers: a new one, each in memory, each at its start.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class RaftGroupState
 {
     private const int Clients = 64;
-    private static readonly TimeSpan Turn = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Turn = BenchmarkSize.Seconds(5);
 
     /// <summary>Longer than an idle daemon takes to give memory back.</summary>
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(65);
+    private static readonly TimeSpan Settle = BenchmarkSize.Seconds(65);
 
     [Test]
     public async Task Ten_thousand_services_with_a_hundred_thousand_tasks()

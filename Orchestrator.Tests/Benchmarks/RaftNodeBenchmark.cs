@@ -3,15 +3,16 @@ using Orchestrator.Tests.Consensus;
 
 namespace Orchestrator.Tests.Benchmarks;
 
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 public sealed class RaftNodeBenchmark
 {
-    private const int Warmup = 200;
+    private static readonly int Warmup = BenchmarkSize.Of(200, smoke: 2);
     private static readonly string Command = new('x', 256);
 
     [TestCase(1, 2000), TestCase(8, 2000), TestCase(64, 500)]
     public async Task Proposals_of_sequential_clients(int clients, int each)
     {
+        each = BenchmarkSize.Of(each, smoke: 3);
         using var directory = new TemporaryDirectory();
         var disk = new FaultyDisk();
         await using var node = await NodeBench.StartAsync(NodeBench.Options(directory), disk);
@@ -30,6 +31,7 @@ public sealed class RaftNodeBenchmark
     [TestCase(1, 20_000), TestCase(8, 5000), TestCase(64, 1000)]
     public async Task Read_barriers_of_sequential_clients(int clients, int each)
     {
+        each = BenchmarkSize.Of(each, smoke: 3);
         using var directory = new TemporaryDirectory();
         var disk = new FaultyDisk();
         await using var node = await NodeBench.StartAsync(NodeBench.Options(directory), disk);

@@ -6,10 +6,10 @@ namespace Orchestrator.Tests.Benchmarks;
 /// Snapshots in, transactions out and applied, in memory: each task is a service of its own, as hard as it gets, since
 /// nothing is decided for two at once.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class SchedulerBenchmark
 {
-    private const int Rounds = 3;
+    private static readonly int Rounds = BenchmarkSize.Of(3, smoke: 1);
 
     [OneTimeSetUp]
     public void Warm()
@@ -49,7 +49,8 @@ internal sealed class SchedulerBenchmark
     [Test]
     public void One_more_task_with_ten_thousand_nodes()
     {
-        var content = new SchedulerContent(10_000, 100_000, Plain);
+        var content = new SchedulerContent(
+            BenchmarkSize.Of(10_000, smoke: 10), BenchmarkSize.Of(100_000, smoke: 200), Plain);
         content.PlaceAll();
         var times = new List<double>();
         for (var round = 0; round < 101; round++)
@@ -59,7 +60,7 @@ internal sealed class SchedulerBenchmark
         }
         Figures.Report("scheduler.single_ms", Figures.Median(times), "ms");
         times.Clear();
-        content.AddService(1000, Plain, replicas: 20_000);
+        content.AddService(1000, Plain, replicas: BenchmarkSize.Of(20_000, smoke: 50));
         content.PlaceAll();
         for (var round = 0; round < 101; round++)
         {
@@ -75,6 +76,7 @@ internal sealed class SchedulerBenchmark
     /// <summary>Placements a second.</summary>
     internal static double Measure(int nodes, int tasks, Func<ServiceSpec, int, ServiceSpec> shape)
     {
+        (nodes, tasks) = (BenchmarkSize.Of(nodes, smoke: 10), BenchmarkSize.Of(tasks, smoke: 200));
         var content = new SchedulerContent(nodes, tasks, shape);
         GC.Collect();
         return tasks / content.PlaceAll().TotalSeconds;

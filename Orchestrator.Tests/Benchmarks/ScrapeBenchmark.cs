@@ -6,12 +6,12 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>What Prometheus costs a manager with many tasks.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class ScrapeBenchmark
 {
-    private const int Services = 200;
+    private static readonly int Services = BenchmarkSize.Of(200, smoke: 2);
     private const int Replicas = 50;
-    private const int Scrapes = 50;
+    private static readonly int Scrapes = BenchmarkSize.Of(50, smoke: 1);
 
     [Test]
     public async Task Scrapes_of_a_manager_with_ten_thousand_tasks()

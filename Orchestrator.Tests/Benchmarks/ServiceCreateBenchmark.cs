@@ -5,12 +5,14 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>Service creates over the API of a real daemon, every one on disk before it is answered.</summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class ServiceCreateBenchmark
 {
     private const int Clients = 8;
-    private const int Warmup = 100;
-    private const int Rounds = 3;
+    private static readonly int Warmup = BenchmarkSize.Of(100, smoke: 1);
+    private static readonly int Rounds = BenchmarkSize.Of(3, smoke: 1);
+    private static readonly int Creates = BenchmarkSize.Of(300, smoke: 3);
+    private static readonly int CreatesWithTask = BenchmarkSize.Of(100, smoke: 3);
 
     [Test]
     public async Task Creates_of_eight_clients()
@@ -22,16 +24,16 @@ internal sealed class ServiceCreateBenchmark
         await CreateAsync(daemon, "warm", Warmup, replicas: 0);
         for (var round = 0; round < Rounds; round++)
         {
-            var seconds = await TimedAsync(daemon, $"a{round}", each: 300, replicas: 0, times);
-            rates.Add(Clients * 300 / seconds);
+            var seconds = await TimedAsync(daemon, $"a{round}", Creates, replicas: 0, times);
+            rates.Add(Clients * Creates / seconds);
         }
         Figures.Report("api.service_creates_per_s", Figures.Median(rates), "1/s");
         Figures.Report("api.service_create_p50_ms", Figures.Median(times), "ms");
         await DrainAsync(daemon); // the tasks are made and weighed, but nothing is started
-        var busy = await TimedAsync(daemon, "b", each: 100, replicas: 1, times);
-        Figures.Report("api.service_creates_replicas_1_per_s", Clients * 100 / busy, "1/s");
+        var busy = await TimedAsync(daemon, "b", CreatesWithTask, replicas: 1, times);
+        Figures.Report("api.service_creates_replicas_1_per_s", Clients * CreatesWithTask / busy, "1/s");
         Assert.That((await daemon.Api.ReadAsync("/services")).AsArray(),
-            Has.Count.EqualTo(Clients * (Warmup + (Rounds * 300) + 100)));
+            Has.Count.EqualTo(Clients * (Warmup + (Rounds * Creates) + CreatesWithTask)));
     }
 
     private static async Task<double> TimedAsync(DaemonProcess daemon, string name, int each, int replicas, List<double> times)

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Benchmarks;
 /// containers, each on the engine where swarmnet has put it: an engine that has just started a container starts the
 /// next one sooner. The two take turns, so that what else happens on the machine hits both.
 /// </summary>
-[Explicit("a measurement, not a test"), NonParallelizable]
+[Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class StartBenchmark
 {
     private const int Hosts = 3;
@@ -20,7 +20,7 @@ internal sealed class StartBenchmark
     /// Started before anything is measured: .NET compiles what runs often anew, which takes processor time from the first
     /// few dozen starts of a daemon.
     /// </summary>
-    private const int WarmTasks = 30;
+    private static readonly int WarmTasks = BenchmarkSize.Of(30, smoke: 0);
 
     /// <summary>To look takes processor time from what is looked at; to look late counts against us.</summary>
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(10);
@@ -78,6 +78,7 @@ internal sealed class StartBenchmark
 
     private async Task CompareAsync(string figures, int replicas, int rounds, string? network)
     {
+        (replicas, rounds) = (BenchmarkSize.Of(replicas, Math.Min(replicas, Hosts)), BenchmarkSize.Of(rounds, 1));
         var bare = new List<double>();
         var swarm = new List<double>();
         var warm = WarmTasks / replicas;

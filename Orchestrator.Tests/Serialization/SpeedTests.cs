@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics;
 using Orchestrator.Model;
+using Orchestrator.Tests.Benchmarks;
 
 namespace Orchestrator.Tests.Serialization;
 
@@ -33,27 +34,28 @@ public sealed class SpeedTests
         Assert.That(allocated, Is.LessThan(1000 * (40 + 8) + 1000), "an object is a header, a type and three numbers");
     }
 
-    [Test, Explicit("measures; needs a quiet machine and a Release build")]
+    [Test, Explicit, Category("Benchmark"), NonParallelizable]
     public void A_million_small_records_a_second()
     {
-        var values = Enumerable.Repeat(Small, 100_000).ToImmutableArray();
+        var count = BenchmarkSize.Of(100_000, smoke: 100);
+        var values = Enumerable.Repeat(Small, count).ToImmutableArray();
         var output = new ArrayBufferWriter<byte>(1 << 25);
-        Measure("write status", 100_000, () =>
+        Measure("write status", count, () =>
         {
             output.ResetWrittenCount();
             AnySerializer.Serialize(output, values);
         });
         var bytes = output.WrittenMemory;
-        Measure("read status", 100_000, () => AnySerializer.Deserialize<ImmutableArray<TaskStatus>>(bytes));
+        Measure("read status", count, () => AnySerializer.Deserialize<ImmutableArray<TaskStatus>>(bytes));
         var task = SampleValue.Of<ServiceTask>() with { Status = Small };
-        var tasks = Enumerable.Repeat(task, 100_000).ToImmutableArray<IStoreObject>();
+        var tasks = Enumerable.Repeat(task, count).ToImmutableArray<IStoreObject>();
         var packed = AnySerializer.Serialize(tasks);
-        Measure("write task", 100_000, () =>
+        Measure("write task", count, () =>
         {
             output.ResetWrittenCount();
             AnySerializer.Serialize(output, tasks);
         });
-        Measure("read task", 100_000, () => AnySerializer.Deserialize<ImmutableArray<IStoreObject>>(packed));
+        Measure("read task", count, () => AnySerializer.Deserialize<ImmutableArray<IStoreObject>>(packed));
     }
 
     private static void Measure(string what, int records, Action run)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orchestrator.Consensus.Core;
+using Orchestrator.Tests.Benchmarks;
 
 namespace Orchestrator.Tests.Consensus.Core;
 
@@ -7,10 +8,10 @@ namespace Orchestrator.Tests.Consensus.Core;
 public sealed class CoreSpeed
 {
     [Test]
-    [Explicit("a measurement")]
+    [Explicit, Category("Benchmark"), NonParallelizable]
     public void A_proposal_through_three_members()
     {
-        const int Proposals = 200_000;
+        var proposals = BenchmarkSize.Of(200_000, smoke: 100);
         var cores = Enumerable.Range(1, 3).Select(id => new RaftCore(
             new RaftOptions { Self = new MemberId((ulong)id), Seed = id },
             new RecoveredState { Membership = One.Voters(1, 2, 3) })).ToArray();
@@ -21,14 +22,14 @@ public sealed class CoreSpeed
         }
         var command = new byte[100];
         var watch = Stopwatch.StartNew();
-        for (var i = 0; i < Proposals; i++)
+        for (var i = 0; i < proposals; i++)
         {
             cores[0].Propose(command);
             Settle(cores);
             if (i % 10_000 == 0)
                 cores[0].SnapshotTaken(new LogPosition(cores[0].AppliedIndex, 1), cores[0].Membership, ulong.MaxValue);
         }
-        TestContext.Out.WriteLine($"{watch.Elapsed.TotalMicroseconds / Proposals:F2} µs a proposal, one at a time");
+        TestContext.Out.WriteLine($"{watch.Elapsed.TotalMicroseconds / proposals:F2} µs a proposal, one at a time");
     }
 
     private static void Settle(RaftCore[] cores)
