@@ -52,6 +52,17 @@ public sealed class ClusterLevelTests
             + "moment",
         Member("host1", 5), Member("host2", 5));
 
+    [Test]
+    public async Task Proposing_a_kind_that_an_older_manager_does_not_know_is_refused()
+    {
+        var group = new FakeGroup { Status = FakeGroup.Of("host1", Member("host1", 9), Member("host2", 4)) };
+        var manager = new ManagerContext(_store, null!, group, null!, TimeProvider.System, IdSource.Secure);
+        var secret = new Secret { Id = new FileId("1"), Name = "db" };
+        var refusal = await Assert.ThrowsAsync<ApiException>(
+            () => manager.UntilAcceptedAsync(_ => [Change.Create(secret)], CancellationToken.None));
+        Assert.That(refusal!.Message, Does.StartWith("secrets are not available yet: manager host2"));
+    }
+
     private static GroupMember Member(string node, int format) => FakeGroup.Member(node) with { Format = format };
 
     private void Refuses(string message, params GroupMember[] members)

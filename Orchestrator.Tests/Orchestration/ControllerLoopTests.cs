@@ -163,6 +163,8 @@ public sealed class ControllerLoopTests
 
         public string Name => "scripted";
 
+        public TableSet Watches { get; } = new(Table.Nodes);
+
         public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
             before.Index == 0 ? ["key"] : [];
 

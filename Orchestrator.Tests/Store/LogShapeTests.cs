@@ -25,8 +25,8 @@ public sealed class LogShapeTests
         var recorded = File.Exists(Recorded) ? File.ReadAllText(Recorded) : "";
         if (Environment.GetEnvironmentVariable("REWRITE") == "1" && recorded.Split('\n')[0] != Formats)
             File.WriteAllText(Recorded, recorded = shape);
-        Assert.That(recorded, Is.EqualTo(shape), "a record of the log has changed: raise the format in Transaction and "
-            + "StateImage, see that the lower ones are still read, then run this test with REWRITE=1");
+        Assert.That(recorded, Is.EqualTo(shape), "a record of the log has changed: raise StoredKinds.CurrentFormat, "
+            + "see that the lower ones are still read, then run this test with REWRITE=1");
     }
 
     private static string ShapeOf(params Type[] roots)

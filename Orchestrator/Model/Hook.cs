@@ -15,7 +15,7 @@ public sealed record Hook : IStoreObject
     /// <summary>People put tokens into addresses: never logged.</summary>
     [Key(3)] public required string Url { get; init; }
 
-    /// <summary>One of them must fit, see <see cref="EventPattern"/>.</summary>
+    /// <summary>One of them must fit, see <c>EventPattern</c>.</summary>
     [Key(4)] public ImmutableArray<string> Events { get; init; } = [];
 
     /// <summary><c>service=web</c>, as people filter events.</summary>

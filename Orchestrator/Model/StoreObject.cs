@@ -30,7 +30,7 @@ public interface IStoreObject
     IStoreObject WithMeta(ObjectMeta meta);
 }
 
-/// <summary>The tables of the store. The numbers are on disk: never reuse one.</summary>
+/// <summary>The tables of the store. The numbers are consecutive and stored on disk: never reuse one.</summary>
 public enum Table
 {
     Clusters = 0,

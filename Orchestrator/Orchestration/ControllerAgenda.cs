@@ -24,8 +24,10 @@ internal sealed class ControllerAgenda(IController controller, Func<double> chan
 
     public void Follow(StateChange change, DateTimeOffset now)
     {
-        foreach (var key in controller.KeysOf(change, _before))
-            _queue.Add(key, now);
+        var watched = controller.Watches.Filter(change);
+        if (watched.Keys is not { IsEmpty: true } || change.Snapshot.Level != _before.Level)
+            foreach (var key in controller.KeysOf(watched, _before))
+                _queue.Add(key, now);
         _before = change.Snapshot;
     }
 

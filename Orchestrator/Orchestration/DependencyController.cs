@@ -12,6 +12,8 @@ public sealed class DependencyController : IController
 {
     public string Name => "dependencies";
 
+    public TableSet Watches { get; } = new(Table.Tasks);
+
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;

@@ -9,6 +9,12 @@ public interface IController
 {
     string Name { get; }
 
+    /// <summary>
+    /// <see cref="KeysOf"/> receives only the keys of these tables. It is called when one of them or the state's level
+    /// changes.
+    /// </summary>
+    TableSet Watches { get; }
+
     /// <summary>What to look at again after a change.</summary>
     /// <param name="before">the state the last call saw: names what deleted objects belonged to</param>
     IEnumerable<string> KeysOf(StateChange change, StateSnapshot before);

@@ -1,4 +1,5 @@
 using Orchestrator.Allocation;
+using Orchestrator.Model;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -12,6 +13,9 @@ public sealed class NetworkController : IController
     private DateTimeOffset _countedAt;
 
     public string Name => "networks";
+
+    public TableSet Watches { get; } =
+        new(Table.Networks, Table.Nodes, Table.Services, Table.Tasks, Table.Containers);
 
     /// <summary>One key for all networks: they take their subnets from the same pools.</summary>
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)

@@ -8,6 +8,8 @@ public sealed class NodeController : IController
 {
     public string Name => "nodes";
 
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Tasks);
+
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         if (change.Keys is not { } keys || keys.Any(key => key.Table == Table.Clusters))

@@ -19,6 +19,8 @@ public sealed class RebalancingController : IController
 
     public string Name => "rebalancing";
 
+    public TableSet Watches { get; } = new(Table.Nodes, Table.Services, Table.Tasks);
+
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
         change.Keys is not { } keys || keys.Any(key => Matters(key, change.Snapshot, before)) ? [All] : [];
 
@@ -55,8 +57,7 @@ public sealed class RebalancingController : IController
         Table.Nodes => IsOtherwise(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
         Table.Tasks => IsMoving(before, key.Key) && !IsMoving(now, key.Key),
-        Table.Clusters or Table.Revisions or Table.Networks or Table.Containers or Table.Secrets or Table.Configs
-            or Table.PageTokens or Table.Hooks or Table.ServiceHooks or Table.Volumes => false,
+        _ => false,
     };
 
     private static bool IsOtherwise(Node? now, Node? before) => now is not null

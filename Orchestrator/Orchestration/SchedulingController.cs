@@ -41,6 +41,9 @@ public sealed class SchedulingController : IController
 
     public string Name => "scheduler";
 
+    public TableSet Watches { get; } =
+        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes);
+
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         if (!change.Snapshot.HasUnplacedTasks)

@@ -24,8 +24,7 @@ internal static class SchedulingEvents
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
             ? WakeEvents.TaskEnds
             : WakeEvents.None,
-        Table.Revisions or Table.Secrets or Table.Configs or Table.PageTokens or Table.Hooks
-            or Table.ServiceHooks => WakeEvents.None,
+        _ => WakeEvents.None,
     };
 
     public static bool StartsWaiting(ChangedKey key, StateSnapshot now, StateSnapshot before) =>

@@ -10,6 +10,8 @@ public sealed class ServiceController : IController
 
     public string Name => "services";
 
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
+
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         _index.Follow(change, before);
@@ -33,8 +35,7 @@ public sealed class ServiceController : IController
             : [],
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters => All(now),
-        Table.Revisions or Table.Networks or Table.Containers or Table.Secrets or Table.Configs
-            or Table.PageTokens or Table.Hooks or Table.ServiceHooks or Table.Volumes => [],
+        _ => [],
     };
 
     private static ServiceId? Affected(ServiceTask? task, ServiceTask? old) =>

@@ -9,6 +9,8 @@ public sealed class VolumeController : IController
 {
     public string Name => "volumes";
 
+    public TableSet Watches { get; } = new(Table.Nodes, Table.Volumes);
+
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;

@@ -45,66 +45,55 @@ public static class Formats
     {
         var format = Math.Max(transaction.Format, Lowest);
         foreach (var change in transaction.Changes)
-        {
-            if (change.Table >= Table.Volumes || NeedsFormat10(change.Value))
-                return Math.Max(format, Volumes);
-            if (change.Table > Table.Containers || NeedsSecrets(change.Value))
-                format = Math.Max(format, Secrets);
-            if (NeedsLifecycle(change.Value))
-                format = Math.Max(format, Lifecycle);
-            if (NeedsImages(change.Value))
-                format = Math.Max(format, Images);
-            if (change.Table > Table.Tasks || NeedsNetworks(change.Value))
-                format = Math.Max(format, Networks);
-        }
+            format = Math.Max(format, StoredKinds.Of(change.Table).RequiredFormat(change.Value));
         return format;
     }
 
-    private static bool NeedsFormat10(IStoreObject? value) => value switch
+    // Each rule below tests the newest format first.
+
+    internal static int OfCluster(Cluster cluster) => cluster.LastNetwork != 0 || !cluster.Spec.AddressPools.IsEmpty
+        || cluster.Spec.SubnetSize != Defaults.SubnetSize || cluster.Spec.DataPort != Defaults.DataPort
+        ? Networks
+        : Lowest;
+
+    internal static int OfNode(Node node) => node switch
     {
-        SwarmNetwork { ExtraSubnets.IsEmpty: false } => true,
-        Node { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => true,
-        AttachedContainer container => !container.Names.IsEmpty,
-        Service { Spec: { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } } => true,
-        ServiceRevision { Spec: { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } } => true,
-        Node { Description.Volumes: not null } => true,
-        Node { Status.IsDataPathDown: true } => true,
-        _ => false,
+        { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Volumes,
+        { Description.Volumes: not null } or { Status.IsDataPathDown: true } => Volumes,
+        { Description.Abilities: not AgentAbilities.None } => Images,
+        { Number: not 0 } or { Description.Networking: not null } => Networks,
+        _ => Lowest,
     };
 
-    private static bool NeedsSecrets(IStoreObject? value) => value switch
+    internal static int OfNetwork(SwarmNetwork network) => network.ExtraSubnets.IsEmpty ? Networks : Volumes;
+
+    internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
+
+    internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
     {
-        Service service => service.Spec.Template.Container.NamesFiles,
-        ServiceRevision revision => revision.Spec.Template.Container.NamesFiles || revision.MadeBy.Length > 0,
-        _ => false,
+        { UpdateStatus: { From: not null } or { Slots: not 0 } } or { Job: not null } => Lifecycle,
+        { PreviousRegistryAuth.Length: > 0 } => Images,
+        { VirtualAddresses.IsEmpty: false } or { IngressPorts.IsEmpty: false } => Networks,
+        _ => Lowest,
+    });
+
+    internal static int OfRevision(ServiceRevision revision) =>
+        Math.Max(OfSpec(revision.Spec), revision.MadeBy.Length > 0 ? Hooks : Lowest);
+
+    internal static int OfTask(ServiceTask task) => task switch
+    {
+        { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Lifecycle,
+        { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Lifecycle,
+        { Status.Notice.Length: > 0 } => Images,
+        { Addresses.IsEmpty: false } => Networks,
+        _ => Lowest,
     };
 
-    private static bool NeedsLifecycle(IStoreObject? value) => value switch
+    private static int OfSpec(ServiceSpec spec) => spec switch
     {
-        ServiceTask task => task.RunningSince is not null || task.OnlyNode is not null || task.Run != 0
-            || task.Eviction is { Drains: true } || task.Restart is { UpdateFailedAt: not null } or { Failed: not 0 },
-        Service service => service.UpdateStatus is { From: not null } or { Slots: not 0 } || service.Job is not null,
-        _ => false,
-    };
-
-    private static bool NeedsImages(IStoreObject? value) => value switch
-    {
-        ServiceTask task => task.Status.Notice.Length > 0,
-        Node node => node.Description.Abilities != AgentAbilities.None,
-        Service service => service.PreviousRegistryAuth.Length > 0,
-        _ => false,
-    };
-
-    /// <summary>It says something that only versions with networks understand.</summary>
-    private static bool NeedsNetworks(IStoreObject? value) => value switch
-    {
-        ServiceTask task => !task.Addresses.IsEmpty,
-        Node node => node.Number != 0 || node.Description.Networking is not null,
-        Service service => !service.VirtualAddresses.IsEmpty || !service.IngressPorts.IsEmpty
-            || !service.Spec.Template.Networks.IsEmpty,
-        ServiceRevision revision => !revision.Spec.Template.Networks.IsEmpty,
-        Cluster cluster => cluster.LastNetwork != 0 || !cluster.Spec.AddressPools.IsEmpty
-            || cluster.Spec.SubnetSize != Defaults.SubnetSize || cluster.Spec.DataPort != Defaults.DataPort,
-        _ => false,
+        { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,
+        { Template.Container.NamesFiles: true } => Secrets,
+        { Template.Networks.IsEmpty: false } => Networks,
+        _ => Lowest,
     };
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Primitives.Collections;
@@ -8,19 +9,12 @@ namespace Orchestrator.Store;
 /// <summary>The next snapshot in the making: the tables and every index on them, changed together.</summary>
 internal sealed class StateBuilder
 {
-    private readonly SortedMapBuilder<Cluster> _clusters;
-    private readonly SortedMapBuilder<Node> _nodes;
-    private readonly SortedMapBuilder<Service> _services;
-    private readonly SortedMapBuilder<ServiceRevision> _revisions;
+    private readonly StateSnapshot _state;
+
+    /// <summary>By table number; null until the first write. Tasks are in <see cref="_tasks"/> instead.</summary>
+    private readonly ITableBuilder?[] _tables;
+
     private readonly SortedMapBuilder<string> _names;
-    private readonly SortedMapBuilder<SwarmNetwork> _networks;
-    private readonly SortedMapBuilder<AttachedContainer> _containers;
-    private readonly SortedMapBuilder<Secret> _secrets;
-    private readonly SortedMapBuilder<Config> _configs;
-    private readonly SortedMapBuilder<PageToken> _pageTokens;
-    private readonly SortedMapBuilder<Hook> _hooks;
-    private readonly SortedMapBuilder<ServiceHook> _serviceHooks;
-    private readonly SortedMapBuilder<Volume> _volumes;
     private readonly GroupedMapBuilder<Volume> _volumesByNode;
     private readonly ClaimTable _claims;
     private readonly ServiceContents _contents;
@@ -29,19 +23,9 @@ internal sealed class StateBuilder
     /// <param name="changes">how many are to come, at most</param>
     public StateBuilder(StateSnapshot state, int changes)
     {
-        _clusters = state.Clusters.ToBuilder();
-        _nodes = state.Nodes.ToBuilder();
-        _services = state.Services.ToBuilder();
-        _revisions = state.Revisions.ToBuilder();
+        _state = state;
+        _tables = new ITableBuilder?[state.Tables.Length];
         _names = state.Names.ToBuilder();
-        _networks = state.Networks.ToBuilder();
-        _containers = state.Containers.ToBuilder();
-        _secrets = state.Secrets.ToBuilder();
-        _configs = state.Configs.ToBuilder();
-        _pageTokens = state.PageTokens.ToBuilder();
-        _hooks = state.Hooks.ToBuilder();
-        _serviceHooks = state.ServiceHooks.ToBuilder();
-        _volumes = state.Volumes.ToBuilder();
         _volumesByNode = new(state.VolumesByNode);
         _claims = new ClaimTable(state.Claims);
         Level = state.Level;
@@ -54,22 +38,9 @@ internal sealed class StateBuilder
 
     public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
     {
-        value = table switch
-        {
-            Table.Clusters => _clusters.GetValueOrDefault(key),
-            Table.Nodes => _nodes.GetValueOrDefault(key),
-            Table.Services => _services.GetValueOrDefault(key),
-            Table.Revisions => _revisions.GetValueOrDefault(key),
-            Table.Tasks => _tasks.Find(key),
-            Table.Networks => _networks.GetValueOrDefault(key),
-            Table.Containers => _containers.GetValueOrDefault(key),
-            Table.Secrets => _secrets.GetValueOrDefault(key),
-            Table.Configs => _configs.GetValueOrDefault(key),
-            Table.PageTokens => _pageTokens.GetValueOrDefault(key),
-            Table.Hooks => _hooks.GetValueOrDefault(key),
-            Table.ServiceHooks => _serviceHooks.GetValueOrDefault(key),
-            Table.Volumes => _volumes.GetValueOrDefault(key),
-        };
+        value = table == Table.Tasks ? _tasks.Find(key)
+            : _tables[(int)table] is { } written ? written.Find(key)
+            : StoredKinds.Of(table).Find(_state, key);
         return value is not null;
     }
 
@@ -85,7 +56,11 @@ internal sealed class StateBuilder
             _names[name] = value.Key;
         if (_claims.Replace(old, value) is { } taken)
             return new Refusal(RefusalKind.Stale, taken);
-        return value is ServiceTask task ? PutTask((ServiceTask?)old, task) : Store(value);
+        if (value is ServiceTask task)
+            return PutTask((ServiceTask?)old, task);
+        Writable(table).Put(value);
+        AddToIndexes(value);
+        return null;
     }
 
     /// <summary>The state that consists of these objects, parents before children.</summary>
@@ -104,33 +79,18 @@ internal sealed class StateBuilder
     }
 
     /// <summary>Removes the object; what something uses stays: revisions, networks, secrets and configs.</summary>
-    public Refusal? Delete(Table table, string key)
+    public Refusal? Delete(Table table, IStoreObject stored)
     {
-        if (table == Table.Revisions && IsUsed(_revisions[key]))
-            return new Refusal(RefusalKind.InUse, $"{table}/{key}");
-        if (TryFind(table, key, out var old))
-        {
-            if (Claim.On(old) is { } use && _claims.HasAny(use))
-                return new Refusal(RefusalKind.InUse, $"{table}/{key}");
-            Forget(table, old);
-            _claims.Remove(old);
-        }
-        _ = table switch
-        {
-            Table.Clusters => _clusters.Remove(key),
-            Table.Nodes => _nodes.Remove(key),
-            Table.Services => _services.Remove(key),
-            Table.Revisions => RemoveRevision(_revisions[key]),
-            Table.Tasks => _tasks.Find(key) is { } task && _tasks.Remove(task),
-            Table.Networks => _networks.Remove(key),
-            Table.Containers => _containers.Remove(key),
-            Table.Secrets => _secrets.Remove(key),
-            Table.Configs => _configs.Remove(key),
-            Table.PageTokens => _pageTokens.Remove(key),
-            Table.Hooks => _hooks.Remove(key),
-            Table.ServiceHooks => _serviceHooks.Remove(key),
-            Table.Volumes => _volumesByNode.Open(_volumes[key].NodeId.Value).Remove(key) && _volumes.Remove(key),
-        };
+        if ((stored is ServiceRevision revision && IsUsed(revision))
+            || (Claim.On(stored) is { } use && _claims.HasAny(use)))
+            return new Refusal(RefusalKind.InUse, $"{table}/{stored.Key}");
+        Forget(table, stored);
+        _claims.Remove(stored);
+        if (stored is ServiceTask task)
+            _tasks.Remove(task);
+        else
+            Writable(table).Remove(stored.Key);
+        RemoveFromIndexes(stored);
         return null;
     }
 
@@ -138,28 +98,31 @@ internal sealed class StateBuilder
     {
         Index = index,
         Level = Level,
-        Clusters = _clusters.ToImmutable(),
-        Nodes = _nodes.ToImmutable(),
-        Services = _services.ToImmutable(),
-        Revisions = _revisions.ToImmutable(),
+        Tables = BuildTables(),
         Names = _names.ToImmutable(),
-        Networks = _networks.ToImmutable(),
-        Containers = _containers.ToImmutable(),
-        Secrets = _secrets.ToImmutable(),
-        Configs = _configs.ToImmutable(),
-        PageTokens = _pageTokens.ToImmutable(),
-        Hooks = _hooks.ToImmutable(),
-        ServiceHooks = _serviceHooks.ToImmutable(),
-        Volumes = _volumes.ToImmutable(),
         VolumesByNode = _volumesByNode.ToImmutable(),
         Claims = _claims.ToImmutable(),
-        Tasks = _tasks.All,
         ByService = _contents.ToImmutable(),
         ByNode = _tasks.ByNode,
         Unplaced = _tasks.Unplaced,
         Sharers = _tasks.Sharers,
         Usage = _tasks.Usage,
     };
+
+    private ImmutableArray<object> BuildTables()
+    {
+        var tables = _state.Tables.AsSpan().ToArray();
+        for (var i = 0; i < tables.Length; i++)
+            if (_tables[i] is { } written)
+                tables[i] = written.ToImmutable();
+        tables[(int)Table.Tasks] = _tasks.All;
+        return ImmutableCollectionsMarshal.AsImmutableArray(tables);
+    }
+
+    private ITableBuilder Writable(Table table) => _tables[(int)table] ??= StoredKinds.Of(table).ToBuilder(_state);
+
+    private Node? FindNode(NodeId id) =>
+        _tables[(int)Table.Nodes] is { } written ? (Node?)written.Find(id.Value) : _state.Node(id);
 
     private Refusal? PutTask(ServiceTask? old, ServiceTask task)
     {
@@ -169,7 +132,7 @@ internal sealed class StateBuilder
             return new Refusal(
                 RefusalKind.Missing, $"{Table.Revisions}/{ServiceRevision.KeyOf(task.ServiceId, task.Revision)}");
         // Each entry of the log brings ids of its own: all tasks of a service or a node would keep one each.
-        var node = task.NodeId is { } id && _nodes.GetValueOrDefault(id.Value) is { } known ? known.Id : task.NodeId;
+        var node = task.NodeId is { } id && FindNode(id) is { } known ? known.Id : task.NodeId;
         _tasks.Put(old, task with { ServiceId = revision.ServiceId, NodeId = node }, content);
         return null;
     }
@@ -177,41 +140,26 @@ internal sealed class StateBuilder
     private bool IsUsed(ServiceRevision revision) =>
         _contents[revision.ServiceId].Tasks.Values.Any(task => task.Revision == revision.Number);
 
-    private Refusal? Store(IStoreObject value)
+    private void AddToIndexes(IStoreObject value)
     {
-        switch (value)
+        if (value is Volume volume)
+            _volumesByNode.Open(volume.NodeId.Value)[volume.Key] = volume;
+        else if (value is ServiceRevision revision)
         {
-            case Cluster cluster: _clusters[cluster.Key] = cluster; break;
-            case Node node: _nodes[node.Key] = node; break;
-            case Service service: _services[service.Key] = service; break;
-            case ServiceRevision revision: PutRevision(revision); break;
-            case SwarmNetwork network: _networks[network.Key] = network; break;
-            case AttachedContainer container: _containers[container.Key] = container; break;
-            case Secret secret: _secrets[secret.Key] = secret; break;
-            case Config config: _configs[config.Key] = config; break;
-            case PageToken token: _pageTokens[token.Key] = token; break;
-            case Hook hook: _hooks[hook.Key] = hook; break;
-            case ServiceHook hook: _serviceHooks[hook.Key] = hook; break;
-            case Volume volume:
-                _volumesByNode.Open(volume.NodeId.Value)[volume.Key] = _volumes[volume.Key] = volume;
-                break;
-            default: throw new InvariantException($"no table holds {value.GetType().Name}");
+            var content = _contents[revision.ServiceId];
+            content.Revisions = content.Revisions.SetItem(revision.Number, revision);
         }
-        return null;
     }
 
-    private void PutRevision(ServiceRevision revision)
+    private void RemoveFromIndexes(IStoreObject value)
     {
-        _revisions[revision.Key] = revision;
-        var content = _contents[revision.ServiceId];
-        content.Revisions = content.Revisions.SetItem(revision.Number, revision);
-    }
-
-    private bool RemoveRevision(ServiceRevision revision)
-    {
-        var content = _contents[revision.ServiceId];
-        content.Revisions = content.Revisions.Remove(revision.Number);
-        return _revisions.Remove(revision.Key);
+        if (value is Volume volume)
+            _volumesByNode.Open(volume.NodeId.Value).Remove(volume.Key);
+        else if (value is ServiceRevision revision)
+        {
+            var content = _contents[revision.ServiceId];
+            content.Revisions = content.Revisions.Remove(revision.Number);
+        }
     }
 
     private void Forget(Table table, IStoreObject? old)

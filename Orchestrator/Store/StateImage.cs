@@ -23,21 +23,6 @@ public sealed record StateImage
     {
         Format = state.Level,
         Events = state.Level >= Formats.Events ? state.Events.ToImage() : null,
-        Objects =
-        [
-            .. state.Clusters.Values,
-            .. state.Nodes.Values,
-            .. state.Networks.Values,
-            .. state.Secrets.Values,
-            .. state.Configs.Values,
-            .. state.Hooks.Values,
-            .. state.Services.Values,
-            .. state.ServiceHooks.Values,
-            .. state.Volumes.Values,
-            .. state.Revisions.Values,
-            .. state.Tasks.Values,
-            .. state.Containers.Values,
-            .. state.PageTokens.Values,
-        ],
+        Objects = [.. StoredKinds.All.SelectMany(kind => kind.Objects(state))],
     };
 }

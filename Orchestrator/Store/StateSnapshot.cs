@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Primitives.Collections;
@@ -11,6 +10,9 @@ namespace Orchestrator.Store;
 /// </summary>
 public sealed class StateSnapshot
 {
+    private static readonly ImmutableArray<object> EmptyTables =
+        [.. StoredKinds.ByTable.Select(kind => kind.EmptyTable)];
+
     public static StateSnapshot Empty { get; } = new();
 
     /// <summary>The log index this state stands for.</summary>
@@ -22,35 +24,38 @@ public sealed class StateSnapshot
     /// </summary>
     public int Level { get; internal init; } = Formats.Lowest;
 
-    public SortedMap<Cluster> Clusters { get; internal init; } = SortedMap<Cluster>.Empty;
+    /// <summary>The <see cref="SortedMap{T}"/> of each kind, indexed by table number.</summary>
+    internal ImmutableArray<object> Tables { get; init; } = EmptyTables;
+
+    public SortedMap<Cluster> Clusters => (SortedMap<Cluster>)Tables[(int)Table.Clusters];
 
     /// <summary>By id, as the other tables; in ordinal order.</summary>
-    public SortedMap<Node> Nodes { get; internal init; } = SortedMap<Node>.Empty;
+    public SortedMap<Node> Nodes => (SortedMap<Node>)Tables[(int)Table.Nodes];
 
-    public SortedMap<Service> Services { get; internal init; } = SortedMap<Service>.Empty;
+    public SortedMap<Service> Services => (SortedMap<Service>)Tables[(int)Table.Services];
 
     /// <summary>By <see cref="ServiceRevision.KeyOf"/>.</summary>
-    public SortedMap<ServiceRevision> Revisions { get; internal init; } = SortedMap<ServiceRevision>.Empty;
+    public SortedMap<ServiceRevision> Revisions => (SortedMap<ServiceRevision>)Tables[(int)Table.Revisions];
 
-    public TaskMap Tasks { get; internal init; } = TaskMap.Empty;
+    public TaskMap Tasks => (TaskMap)Tables[(int)Table.Tasks];
 
-    public SortedMap<SwarmNetwork> Networks { get; internal init; } = SortedMap<SwarmNetwork>.Empty;
+    public SortedMap<SwarmNetwork> Networks => (SortedMap<SwarmNetwork>)Tables[(int)Table.Networks];
 
-    public SortedMap<AttachedContainer> Containers { get; internal init; } = SortedMap<AttachedContainer>.Empty;
+    public SortedMap<AttachedContainer> Containers => (SortedMap<AttachedContainer>)Tables[(int)Table.Containers];
 
-    public SortedMap<Secret> Secrets { get; internal init; } = SortedMap<Secret>.Empty;
+    public SortedMap<Secret> Secrets => (SortedMap<Secret>)Tables[(int)Table.Secrets];
 
-    public SortedMap<Config> Configs { get; internal init; } = SortedMap<Config>.Empty;
+    public SortedMap<Config> Configs => (SortedMap<Config>)Tables[(int)Table.Configs];
 
-    public SortedMap<PageToken> PageTokens { get; internal init; } = SortedMap<PageToken>.Empty;
+    public SortedMap<PageToken> PageTokens => (SortedMap<PageToken>)Tables[(int)Table.PageTokens];
 
     /// <summary>Addresses outside that are told of events.</summary>
-    public SortedMap<Hook> Hooks { get; internal init; } = SortedMap<Hook>.Empty;
+    public SortedMap<Hook> Hooks => (SortedMap<Hook>)Tables[(int)Table.Hooks];
 
-    public SortedMap<ServiceHook> ServiceHooks { get; internal init; } = SortedMap<ServiceHook>.Empty;
+    public SortedMap<ServiceHook> ServiceHooks => (SortedMap<ServiceHook>)Tables[(int)Table.ServiceHooks];
 
     /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
-    public SortedMap<Volume> Volumes { get; internal init; } = SortedMap<Volume>.Empty;
+    public SortedMap<Volume> Volumes => (SortedMap<Volume>)Tables[(int)Table.Volumes];
 
     /// <summary>What only one object can have, and the key of the one that has it: see <see cref="Claim"/>.</summary>
     public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
@@ -86,8 +91,7 @@ public sealed class StateSnapshot
     public ServiceTask? Task(TaskId id) => Tasks.GetValueOrDefault(id.Value);
 
     /// <summary>The service of this exact name, ignoring case.</summary>
-    public Service? ServiceNamed(string name) =>
-        Names.TryGetValue(NameKey(Table.Services, name), out var key) ? Services[key] : null;
+    public Service? ServiceNamed(string name) => Named(StoredKinds.Services, name);
 
     /// <summary>The service that another one's spec means: by its name, or else by its whole id.</summary>
     public Service? ServiceMeant(string nameOrId) => ServiceNamed(nameOrId) ?? Service(new ServiceId(nameOrId));
@@ -95,20 +99,13 @@ public sealed class StateSnapshot
     public SwarmNetwork? Network(NetworkId id) => Networks.GetValueOrDefault(id.Value);
 
     /// <summary>The network of this exact name, ignoring case.</summary>
-    public SwarmNetwork? NetworkNamed(string name) =>
-        Names.TryGetValue(NameKey(Table.Networks, name), out var key) ? Networks[key] : null;
+    public SwarmNetwork? NetworkNamed(string name) => Named(StoredKinds.Networks, name);
 
     /// <summary>The secret that has this exact name now, ignoring case.</summary>
-    public Secret? SecretNamed(string name) =>
-        Names.TryGetValue(NameKey(Table.Secrets, name), out var key) ? Secrets[key] : null;
+    public Secret? SecretNamed(string name) => Named(StoredKinds.Secrets, name);
 
     /// <summary>The config that has this exact name now, ignoring case.</summary>
-    public Config? ConfigNamed(string name) =>
-        Names.TryGetValue(NameKey(Table.Configs, name), out var key) ? Configs[key] : null;
-
-    /// <summary>The hook for events of this exact name, ignoring case.</summary>
-    public Hook? HookNamed(string name) =>
-        Names.TryGetValue(NameKey(Table.Hooks, name), out var key) ? Hooks[key] : null;
+    public Config? ConfigNamed(string name) => Named(StoredKinds.Configs, name);
 
     /// <summary>Carries the ports that are published on every node; null when it was removed, or never made.</summary>
     public SwarmNetwork? IngressNetwork
@@ -203,27 +200,13 @@ public sealed class StateSnapshot
 
     public bool IsUnplaced(ServiceTask task) => Unplaced.ContainsKey(UnplacedKey(task));
 
-    /// <summary>The stored object of any table.</summary>
-    public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
-    {
-        value = table switch
-        {
-            Table.Clusters => Clusters.GetValueOrDefault(key),
-            Table.Nodes => Nodes.GetValueOrDefault(key),
-            Table.Services => Services.GetValueOrDefault(key),
-            Table.Revisions => Revisions.GetValueOrDefault(key),
-            Table.Tasks => Tasks.GetValueOrDefault(key),
-            Table.Networks => Networks.GetValueOrDefault(key),
-            Table.Containers => Containers.GetValueOrDefault(key),
-            Table.Secrets => Secrets.GetValueOrDefault(key),
-            Table.Configs => Configs.GetValueOrDefault(key),
-            Table.PageTokens => PageTokens.GetValueOrDefault(key),
-            Table.Hooks => Hooks.GetValueOrDefault(key),
-            Table.ServiceHooks => ServiceHooks.GetValueOrDefault(key),
-            Table.Volumes => Volumes.GetValueOrDefault(key),
-        };
-        return value is not null;
-    }
+    /// <summary>The objects of a kind, by key.</summary>
+    internal SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
+        (SortedMap<T>)Tables[(int)kind.Table];
+
+    /// <summary>The object with this <see cref="IStoreObject.UniqueName"/>, ignoring case.</summary>
+    internal T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject =>
+        Names.TryGetValue(NameKey(kind.Table, name), out var key) ? All(kind)[key] : null;
 
     internal static string NameKey(Table table, string name) => $"{(int)table}/{name.ToLowerInvariant()}";
 

@@ -140,7 +140,7 @@ public sealed class StateStore : IStateMachine
     {
         ChangeKind.Put when change.Value is { } value =>
             builder.Put(change.Table, stored, value.WithMeta(value.Meta with { Version = index })),
-        ChangeKind.Delete => builder.Delete(change.Table, change.Key),
+        ChangeKind.Delete => builder.Delete(change.Table, stored!),
         ChangeKind.Require => null,
         _ => throw new InvalidDataException($"log entry {index} holds a change without a meaning: {change.Kind}"),
     };

@@ -8,11 +8,8 @@ namespace Orchestrator.Store;
 [MessagePackObject]
 public sealed record Transaction
 {
-    /// <summary>
-    /// The newest meaning of the changes that this version knows. Raised with every change of a record in the log, also
-    /// by one key, since an older version would skip that key and then hold another state; lower formats stay readable.
-    /// </summary>
-    public const int CurrentFormat = 10;
+    /// <inheritdoc cref="StoredKinds.CurrentFormat"/>
+    public const int CurrentFormat = StoredKinds.CurrentFormat;
 
     /// <summary>
     /// The lowest that can carry the changes, see <see cref="Formats"/>: a state machine that knows only lower numbers
@@ -77,21 +74,5 @@ public sealed record Change
     public static Change Require(IStoreObject value) =>
         new() { Kind = ChangeKind.Require, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version };
 
-    public static Table TableOf(IStoreObject value) => value switch
-    {
-        Cluster => Table.Clusters,
-        Node => Table.Nodes,
-        Service => Table.Services,
-        ServiceRevision => Table.Revisions,
-        ServiceTask => Table.Tasks,
-        SwarmNetwork => Table.Networks,
-        AttachedContainer => Table.Containers,
-        Secret => Table.Secrets,
-        Config => Table.Configs,
-        PageToken => Table.PageTokens,
-        Hook => Table.Hooks,
-        ServiceHook => Table.ServiceHooks,
-        Volume => Table.Volumes,
-        _ => throw new InvariantException($"no table holds {value.GetType().Name}"),
-    };
+    public static Table TableOf(IStoreObject value) => StoredKinds.Of(value).Table;
 }

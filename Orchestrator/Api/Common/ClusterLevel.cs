@@ -19,6 +19,14 @@ internal static class ClusterLevel
                 $"{what} are not available yet: {WhyNot(manager.Group.Status, format, state)}");
     }
 
+    /// <exception cref="ApiException">an older manager does not know the kind of a changed object</exception>
+    public static void RequireKinds(ManagerContext manager, ReadOnlySpan<Change> changes)
+    {
+        foreach (var change in changes)
+            if (StoredKinds.Of(change.Table) is var kind && kind.Format > manager.Store.Current.Level)
+                Require(manager, kind.Format, $"{kind.Name}s");
+    }
+
     private static string WhyNot(GroupStatus group, int format, StateSnapshot state)
     {
         var older = group.Members.Where(member => member.Format > 0 && member.Format < format).ToArray();

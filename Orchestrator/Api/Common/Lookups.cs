@@ -10,28 +10,27 @@ internal static class Lookups
 {
     private const int MostNamed = 5;
 
-    public static Service Service(StateSnapshot state, string text) =>
-        state.Services.GetValueOrDefault(text) ?? state.ServiceNamed(text) ?? ByPrefix("service", text, state.Services);
+    public static T Find<T>(StateSnapshot state, StoredKind<T> kind, string text) where T : class, IStoreObject =>
+        state.All(kind).GetValueOrDefault(text) ?? state.Named(kind, text)
+        ?? ByPrefix(kind.Name, text, state.All(kind));
+
+    public static Service Service(StateSnapshot state, string text) => Find(state, StoredKinds.Services, text);
 
     /// <summary>A network of the cluster, not one of a node's own.</summary>
-    public static SwarmNetwork Network(StateSnapshot state, string text) =>
-        state.Networks.GetValueOrDefault(text) ?? state.NetworkNamed(text) ?? ByPrefix("network", text, state.Networks);
+    public static SwarmNetwork Network(StateSnapshot state, string text) => Find(state, StoredKinds.Networks, text);
 
     public static bool HasNetwork(StateSnapshot state, string text) =>
         state.Networks.ContainsKey(text) || state.NetworkNamed(text) is not null;
 
-    public static Secret Secret(StateSnapshot state, string text) =>
-        state.Secrets.GetValueOrDefault(text) ?? state.SecretNamed(text) ?? ByPrefix("secret", text, state.Secrets);
+    public static Secret Secret(StateSnapshot state, string text) => Find(state, StoredKinds.Secrets, text);
 
-    public static Config Config(StateSnapshot state, string text) =>
-        state.Configs.GetValueOrDefault(text) ?? state.ConfigNamed(text) ?? ByPrefix("config", text, state.Configs);
+    public static Config Config(StateSnapshot state, string text) => Find(state, StoredKinds.Configs, text);
 
     /// <summary>A hook for events.</summary>
-    public static Hook Hook(StateSnapshot state, string text) =>
-        state.Hooks.GetValueOrDefault(text) ?? state.HookNamed(text) ?? ByPrefix("hook", text, state.Hooks);
+    public static Hook Hook(StateSnapshot state, string text) => Find(state, StoredKinds.Hooks, text);
 
     public static ServiceHook ServiceHook(StateSnapshot state, string text) =>
-        state.ServiceHooks.GetValueOrDefault(text) ?? ByPrefix("hook", text, state.ServiceHooks);
+        Find(state, StoredKinds.ServiceHooks, text);
 
     public static Node Node(StateSnapshot state, string text)
     {

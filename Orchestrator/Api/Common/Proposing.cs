@@ -10,8 +10,11 @@ internal static class Proposing
     private const int Attempts = 20;
 
     public static Task<Applied> ProposeAsync(
-        this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct) =>
-        ProposeAsync(manager.Proposer, Transaction.Of(changes) with { At = manager.Time.GetUtcNow() }, ct);
+        this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
+    {
+        ClusterLevel.RequireKinds(manager, changes);
+        return ProposeAsync(manager.Proposer, Transaction.Of(changes) with { At = manager.Time.GetUtcNow() }, ct);
+    }
 
     /// <summary>Decides again on the newest state until the decision is accepted.</summary>
     /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>

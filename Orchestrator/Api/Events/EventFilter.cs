@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Events;
 
@@ -7,16 +8,13 @@ namespace Orchestrator.Api.Events;
 /// <param name="tasks">also of tasks, which Docker has none of: its clients get them only when they name them</param>
 internal sealed class EventFilter(ListFilters filters, bool tasks)
 {
-    public static readonly string[] Keys =
-    [
-        "type", "event", "scope", "label", "service", "node", "secret", "config", "network", "container", "image",
-        "volume", "daemon", "plugin", Task,
-    ];
-
     private const string Task = "task";
 
-    private static readonly string[] Kinds = ["service", "node", "secret", "config", "network", "container", "image",
-        "volume", "daemon", "plugin", Task];
+    /// <summary>The cluster's event types, and those that only a Docker engine emits.</summary>
+    private static readonly string[] Kinds =
+        [.. StoredKinds.WithEvents.Select(kind => kind.Name), "container", "image", "daemon", "plugin"];
+
+    public static readonly string[] Keys = ["type", "event", "scope", "label", .. Kinds];
 
     /// <summary>What is about no object goes to all who have not asked for certain types or actions.</summary>
     public bool Fits(EventDto one) =>

@@ -4,6 +4,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Webhooks;
 

@@ -12,10 +12,9 @@ internal static class EventWebhookWrites
     public static Task CreateAsync(ManagerContext manager, Hook hook, CancellationToken ct)
     {
         EventWebhookValidator.Check(hook);
-        ClusterLevel.Require(manager, Formats.Hooks, "hooks");
         var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
         return manager.UntilAcceptedAsync(state =>
-            state.HookNamed(hook.Name) is not null
+            state.Named(StoredKinds.Hooks, hook.Name) is not null
                 ? throw ApiException.Conflict($"hook {hook.Name} already exists")
                 : state.Hooks.Count >= MostHooks
                 ? throw ApiException.Conflict($"there are {MostHooks} hooks, which is the limit: remove one first")

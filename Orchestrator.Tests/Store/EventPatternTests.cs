@@ -1,6 +1,7 @@
 using Orchestrator.Model;
+using Orchestrator.Store;
 
-namespace Orchestrator.Tests.Model;
+namespace Orchestrator.Tests.Store;
 
 public sealed class EventPatternTests
 {
@@ -21,7 +22,7 @@ public sealed class EventPatternTests
         Assert.That(EventPattern.ProblemOf(pattern), Is.Null);
     }
 
-    [TestCase("tsk.failed", "'tsk.failed': there are no events of 'tsk', but of service, node, task, network, secret, config, volume. "
+    [TestCase("tsk.failed", "'tsk.failed': there are no events of 'tsk', but of node, network, secret, config, service, volume, task. "
         + "Did you mean task?")]
     [TestCase("service.failed", "'service.failed': nothing is told as 'failed' there, but create, update, remove")]
     [TestCase("task.faild", "'task.faild': nothing is told as 'faild' there, but running, complete, shutdown, failed, rejected, "

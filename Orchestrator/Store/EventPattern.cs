@@ -1,6 +1,7 @@
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 
-namespace Orchestrator.Model;
+namespace Orchestrator.Store;
 
 /// <summary>
 /// Which events are meant: <c>task.failed</c>, <c>service.*</c>, <c>*.remove</c>, or <c>*</c> for all.
@@ -9,17 +10,7 @@ public static class EventPattern
 {
     private const string Any = "*";
 
-    private static readonly string[] Kinds = ["service", "node", "task", "network", "secret", "config", "volume"];
-
-    private static readonly string[] OfObjects = ["create", "update", "remove"];
-
-    private static readonly string[] OfVolumes = [.. OfObjects, "warning"];
-
-    private static readonly string[] OfTasks =
-    [
-        .. Enum.GetValues<TaskState>().Where(state => state is >= TaskState.Running and not TaskState.Remove)
-            .Select(state => state.Word()),
-    ];
+    private static readonly string[] Kinds = [.. StoredKinds.WithEvents.Select(kind => kind.Name)];
 
     public static bool Fits(string pattern, ClusterEvent one)
     {
@@ -34,13 +25,8 @@ public static class EventPattern
         if (kind != Any && !Kinds.Contains(kind))
             return $"'{pattern}': there are no events of '{kind}', but of {string.Join(", ", Kinds)}"
                 + Hint(kind, Kinds);
-        string[] actions = kind switch
-        {
-            "task" => OfTasks,
-            "volume" => OfVolumes,
-            Any => [.. OfVolumes, .. OfTasks],
-            _ => OfObjects,
-        };
+        var actions = StoredKinds.WithEvents.Where(stored => kind == Any || kind == stored.Name)
+            .SelectMany(stored => stored.Events!.Actions).Distinct().ToArray();
         return action == Any || actions.Contains(action) ? null
             : $"'{pattern}': nothing is told as '{action}' there, but {string.Join(", ", actions)}"
                 + Hint(action, actions);

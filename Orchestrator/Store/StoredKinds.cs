@@ -1,0 +1,102 @@
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Store;
+
+/// <summary>
+/// The schema of the store. Apply, snapshots, backups, diffs, events and format checks use these descriptors.
+/// </summary>
+internal static class StoredKinds
+{
+    /// <summary>
+    /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
+    /// its state would diverge. Lower formats stay readable.
+    /// </summary>
+    public const int CurrentFormat = 10;
+
+    public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfCluster,
+    };
+
+    public static readonly StoredKind<Node> Nodes = new(Table.Nodes, "node", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfNode,
+        Events = EventRules.Nodes,
+    };
+
+    public static readonly StoredKind<SwarmNetwork> Networks = new(Table.Networks, "network", Formats.Networks)
+    {
+        FieldFormat = Formats.OfNetwork,
+        Events = EventRules.Lifecycle<SwarmNetwork>(network => network.Spec.Name),
+    };
+
+    public static readonly StoredKind<Secret> Secrets = new(Table.Secrets, "secret", Formats.Secrets)
+    {
+        Events = EventRules.Lifecycle<Secret>(secret => secret.Name),
+    };
+
+    public static readonly StoredKind<Config> Configs = new(Table.Configs, "config", Formats.Secrets)
+    {
+        Events = EventRules.Lifecycle<Config>(config => config.Name),
+    };
+
+    public static readonly StoredKind<Hook> Hooks = new(Table.Hooks, "hook", Formats.Hooks);
+
+    public static readonly StoredKind<Service> Services = new(Table.Services, "service", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfService,
+        Events = EventRules.Services,
+    };
+
+    public static readonly StoredKind<ServiceHook> ServiceHooks = new(Table.ServiceHooks, "hook", Formats.Hooks);
+
+    public static readonly StoredKind<Volume> Volumes = new(Table.Volumes, "volume", Formats.Volumes)
+    {
+        Events = EventRules.Volumes,
+    };
+
+    public static readonly StoredKind<ServiceRevision> Revisions = new(Table.Revisions, "revision", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfRevision,
+    };
+
+    public static readonly StoredKind<ServiceTask> Tasks = new(Table.Tasks, "task", Formats.Lowest)
+    {
+        FieldFormat = Formats.OfTask,
+        Events = EventRules.Tasks,
+    };
+
+    public static readonly StoredKind<AttachedContainer> Containers = new(
+        Table.Containers, "container", Formats.Networks)
+    {
+        FieldFormat = Formats.OfContainer,
+    };
+
+    public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
+
+    /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
+    public static readonly ImmutableArray<StoredKind> All =
+    [
+        Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
+        Containers, PageTokens,
+    ];
+
+    /// <summary>Indexed by table number.</summary>
+    public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];
+
+    public static IEnumerable<StoredKind> WithEvents => All.Where(kind => kind.Events is not null);
+
+    public static StoredKind Of(Table table) => ByTable[(int)table];
+
+    public static StoredKind Of(IStoreObject value)
+    {
+        // Fast path: most changes are task changes.
+        if (value is ServiceTask)
+            return Tasks;
+        foreach (var kind in ByTable)
+            if (kind.RecordType == value.GetType())
+                return kind;
+        throw new InvariantException($"{value.GetType().Name} has no descriptor in {nameof(StoredKinds)}");
+    }
+}
