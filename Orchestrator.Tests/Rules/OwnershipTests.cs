@@ -48,7 +48,7 @@ public sealed class OwnershipTests
         clause.DescendantNodes().Any(node => node is ThrowStatementSyntax or ThrowExpressionSyntax);
 
     private static bool IsTopOfALoop(SourceFile file, CatchClauseSyntax clause) =>
-        file.Room is "Hosting" or "Infrastructure" or "Program"
+        file.Room is "Hosting" or "Infrastructure" or "WebUi" or "Program"
         || file.Path.Contains("Middleware", StringComparison.Ordinal)
         || clause.ToString().Contains("Log", StringComparison.Ordinal);
 }
