@@ -8,11 +8,15 @@ internal sealed class ChangeHistory
     private long _next;
     private ulong _forgottenUpTo;
 
+    /// <summary>Valid until the next change: watchers that keep up all request the same keys.</summary>
+    private (ulong Index, ImmutableArray<ChangedKey> Keys)? _lastResult;
+
     /// <summary>No state before this one has anything in common with those after it.</summary>
     public ulong Beginning { get; private set; }
 
     public void Add(ulong index, ImmutableArray<Change> changes)
     {
+        _lastResult = null;
         foreach (var change in changes)
         {
             if (change.Kind == ChangeKind.Require)
@@ -28,6 +32,7 @@ internal sealed class ChangeHistory
     {
         Array.Clear(_ring);
         _next = 0;
+        _lastResult = null;
         (_forgottenUpTo, Beginning) = (index, index);
     }
 
@@ -36,6 +41,13 @@ internal sealed class ChangeHistory
     {
         if (index < _forgottenUpTo)
             return null;
+        if (_lastResult is not { } last || last.Index != index)
+            _lastResult = last = (index, Collect(index));
+        return last.Keys;
+    }
+
+    private ImmutableArray<ChangedKey> Collect(ulong index)
+    {
         var start = _next;
         while (start > Math.Max(0, _next - Limit) && _ring[(start - 1) % Limit].Index > index)
             start--;

@@ -49,7 +49,8 @@ public static class Claim
         foreach (var attachment in service.Spec.Template.Networks)
             if (!NodeNetworks.Has(attachment.Network))
                 yield return Use(attachment.Network, service.Id);
-        foreach (var file in service.Spec.Template.Container.Secrets.Concat(service.Spec.Template.Container.Configs))
+        var container = service.Spec.Template.Container;
+        foreach (var file in container.Secrets.AddRange(container.Configs))
             yield return $"{OnFile(file.Id)}{service.Id.Value}";
         foreach (var claim in OfAddresses(service.VirtualAddresses))
             yield return claim;
@@ -57,7 +58,7 @@ public static class Claim
             yield return Port(port);
     }
 
-    private static IEnumerable<string> OfAddresses(IEnumerable<NetworkAddress> addresses)
+    private static IEnumerable<string> OfAddresses(ImmutableArray<NetworkAddress> addresses)
     {
         foreach (var address in addresses)
         {

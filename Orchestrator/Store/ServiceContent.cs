@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Primitives.Collections;
-using RevisionMap = System.Collections.Immutable.ImmutableSortedDictionary<ulong, Orchestrator.Model.ServiceRevision>;
 using TaskMap = Orchestrator.Primitives.Collections.SortedMap<Orchestrator.Model.ServiceTask>;
 
 namespace Orchestrator.Store;
@@ -14,7 +13,7 @@ internal sealed record ServiceContent
 {
     public static ServiceContent None { get; } = new();
 
-    public RevisionMap Revisions { get; init; } = RevisionMap.Empty;
+    public RevisionList Revisions { get; init; } = RevisionList.Empty;
 
     /// <summary>By id, whatever their state.</summary>
     public TaskMap Tasks { get; init; } = TaskMap.Empty;
@@ -48,13 +47,13 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
     private SortedMapBuilder<ServiceTask>? _failed;
     private SortedMapBuilder<int>? _placed = content.Placed?.ToBuilder();
 
-    public RevisionMap Revisions { get; set; } = content.Revisions;
+    public RevisionList Revisions { get; set; } = content.Revisions;
 
     public SortedMapBuilder<ServiceTask> Tasks => _tasks ??= content.Tasks.ToBuilder();
 
     public SortedMapBuilder<ServiceTask> Failed => _failed ??= content.Failed.ToBuilder();
 
-    public bool IsEmpty => (_tasks?.Count ?? content.Tasks.Count) == 0 && Revisions.IsEmpty;
+    public bool IsEmpty => (_tasks?.Count ?? content.Tasks.Count) == 0 && Revisions.All.IsEmpty;
 
     /// <param name="change">of the tasks that hold resources on the node</param>
     public void CountPlaced(string node, int change)

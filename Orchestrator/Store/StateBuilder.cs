@@ -46,18 +46,17 @@ internal sealed class StateBuilder
 
     /// <summary>Puts the object under its key and keeps unique what has to be.</summary>
     /// <param name="old">what is stored under the key; null when it is new</param>
-    public Refusal? Put(Table table, IStoreObject? old, IStoreObject value)
+    /// <param name="meta">replaces the object's own</param>
+    public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
     {
-        var name = value.UniqueName is { } unique ? StateSnapshot.NameKey(table, unique) : null;
-        if (name is not null && _names.TryGetValue(name, out var owner) && owner != value.Key)
+        if (old?.UniqueName != value.UniqueName && !TryRename(table, old, value))
             return new Refusal(RefusalKind.NameTaken, $"{table}/{value.UniqueName}");
-        Forget(table, old);
-        if (name is not null)
-            _names[name] = value.Key;
         if (_claims.Replace(old, value) is { } taken)
             return new Refusal(RefusalKind.Stale, taken);
         if (value is ServiceTask task)
-            return PutTask((ServiceTask?)old, task);
+            return PutTask((ServiceTask?)old, task, meta ?? task.Meta);
+        if (meta is not null)
+            value = value.WithMeta(meta);
         Writable(table).Put(value);
         AddToIndexes(value);
         return null;
@@ -124,16 +123,16 @@ internal sealed class StateBuilder
     private Node? FindNode(NodeId id) =>
         _tables[(int)Table.Nodes] is { } written ? (Node?)written.Find(id.Value) : _state.Node(id);
 
-    private Refusal? PutTask(ServiceTask? old, ServiceTask task)
+    private Refusal? PutTask(ServiceTask? old, ServiceTask task, ObjectMeta meta)
     {
         Invariant.Require(old is null || old.ServiceId == task.ServiceId, "a task stays with its service");
         var content = _contents[task.ServiceId];
-        if (!content.Revisions.TryGetValue(task.Revision, out var revision))
+        if (content.Revisions.Find(task.Revision) is not { } revision)
             return new Refusal(
                 RefusalKind.Missing, $"{Table.Revisions}/{ServiceRevision.KeyOf(task.ServiceId, task.Revision)}");
         // Each entry of the log brings ids of its own: all tasks of a service or a node would keep one each.
         var node = task.NodeId is { } id && FindNode(id) is { } known ? known.Id : task.NodeId;
-        _tasks.Put(old, task with { ServiceId = revision.ServiceId, NodeId = node }, content);
+        _tasks.Put(old, task with { Meta = meta, ServiceId = revision.ServiceId, NodeId = node }, content);
         return null;
     }
 
@@ -147,7 +146,7 @@ internal sealed class StateBuilder
         else if (value is ServiceRevision revision)
         {
             var content = _contents[revision.ServiceId];
-            content.Revisions = content.Revisions.SetItem(revision.Number, revision);
+            content.Revisions = content.Revisions.With(revision);
         }
     }
 
@@ -158,8 +157,20 @@ internal sealed class StateBuilder
         else if (value is ServiceRevision revision)
         {
             var content = _contents[revision.ServiceId];
-            content.Revisions = content.Revisions.Remove(revision.Number);
+            content.Revisions = content.Revisions.Without(revision.Number);
         }
+    }
+
+    /// <returns>false if another object has the new name</returns>
+    private bool TryRename(Table table, IStoreObject? old, IStoreObject value)
+    {
+        var name = value.UniqueName is { } unique ? StateSnapshot.NameKey(table, unique) : null;
+        if (name is not null && _names.TryGetValue(name, out var owner) && owner != value.Key)
+            return false;
+        Forget(table, old);
+        if (name is not null)
+            _names[name] = value.Key;
+        return true;
     }
 
     private void Forget(Table table, IStoreObject? old)

@@ -140,10 +140,10 @@ public sealed class StateSnapshot
     }
 
     public ServiceRevision? Revision(ServiceId service, ulong number) =>
-        ContentOf(service).Revisions.GetValueOrDefault(number);
+        ContentOf(service).Revisions.Find(number);
 
     /// <summary>The service's stored revisions, oldest first.</summary>
-    public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ContentOf(service).Revisions.Values;
+    public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ContentOf(service).Revisions.All;
 
     /// <summary>Ids of services that have revisions, gone ones included: revisions go last.</summary>
     public IEnumerable<string> ServicesWithHistory => ByService.Keys;

@@ -139,7 +139,7 @@ public sealed class StateStore : IStateMachine
         StateBuilder builder, Change change, IStoreObject? stored, ulong index) => change.Kind switch
     {
         ChangeKind.Put when change.Value is { } value =>
-            builder.Put(change.Table, stored, value.WithMeta(value.Meta with { Version = index })),
+            builder.Put(change.Table, stored, value, value.Meta with { Version = index }),
         ChangeKind.Delete => builder.Delete(change.Table, stored!),
         ChangeKind.Require => null,
         _ => throw new InvalidDataException($"log entry {index} holds a change without a meaning: {change.Kind}"),

@@ -114,7 +114,7 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
             return;
         var node = task.NodeId!.Value;
         ref var usage = ref CollectionsMarshal.GetValueRefOrAddDefault(_usage, node.Value, out _);
-        usage = (usage ?? state.UsageOf(node)).WithTask(content.Revisions[task.Revision].Spec, task, sign);
+        usage = (usage ?? state.UsageOf(node)).WithTask(content.Revisions.Find(task.Revision)!.Spec, task, sign);
         content.CountPlaced(node.Value, sign);
     }
 }

@@ -8,24 +8,28 @@ namespace Orchestrator.Primitives.Collections;
 /// </summary>
 public sealed class GroupedMapBuilder<T>(SortedMap<SortedMap<T>> maps)
 {
-    private readonly SortedMapBuilder<SortedMap<T>> _groups = maps.ToBuilder();
-    private readonly Dictionary<string, SortedMapBuilder<T>> _open = new(StringComparer.Ordinal);
+    private SortedMap<SortedMap<T>> _maps = maps;
+    private Dictionary<string, SortedMapBuilder<T>>? _open;
 
     /// <summary>The inner map, to be changed until <see cref="ToImmutable"/>.</summary>
     public SortedMapBuilder<T> Open(string group)
     {
+        _open ??= new(StringComparer.Ordinal);
         ref var open = ref CollectionsMarshal.GetValueRefOrAddDefault(_open, group, out _);
-        return open ??= _groups.GetValueOrDefault(group, SortedMap<T>.Empty).ToBuilder();
+        return open ??= _maps.GetValueOrDefault(group, SortedMap<T>.Empty).ToBuilder();
     }
 
     public SortedMap<SortedMap<T>> ToImmutable()
     {
+        if (_open is null)
+            return _maps;
+        var groups = _maps.ToBuilder();
         foreach (var (group, open) in _open)
             if (open.Count == 0)
-                _groups.Remove(group);
+                groups.Remove(group);
             else
-                _groups[group] = open.ToImmutable();
-        _open.Clear();
-        return _groups.ToImmutable();
+                groups[group] = open.ToImmutable();
+        _open = null;
+        return _maps = groups.ToImmutable();
     }
 }

@@ -21,10 +21,13 @@ internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, Immut
         var hard = ImmutableArray.CreateBuilder<Constraint?>();
         var soft = ImmutableArray.CreateBuilder<Constraint>();
         foreach (var text in (spec.Template.Placement?.Constraints ?? []).AddRange(carried))
-            if (Parse(text) is { IsSoft: true } wish)
-                soft.Add(wish);
+        {
+            var constraint = Parse(text);
+            if (constraint is { IsSoft: true })
+                soft.Add(constraint);
             else
-                hard.Add(Parse(text));
+                hard.Add(constraint);
+        }
         return new(hard.ToImmutable(), soft.ToImmutable());
     }
 
