@@ -2,11 +2,14 @@ using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
+using Orchestrator.Api.Webhooks;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -28,6 +31,7 @@ public sealed class ServiceHookTests
         registry = await RegistryServer.StartAsync();
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
+        builder.Services.AddRoutingCore().AddAccessControl(new WebhookAuthenticator(host.Context));
         door = builder.Build();
         ApiApplication.MapHooks(door, host.Context, log);
         await door.StartAsync();

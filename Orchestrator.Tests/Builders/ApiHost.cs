@@ -6,9 +6,11 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Orchestrator.Api;
+using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
 
@@ -21,10 +23,11 @@ internal sealed class ApiHost : IAsyncDisposable
 
     private readonly WebApplication app;
 
-    private ApiHost(WebApplication app)
+    private ApiHost(WebApplicationBuilder builder)
     {
-        this.app = app;
         Context = new ApiContext(Node, RegistryServer.Client());
+        builder.Services.AddAccessControl(new ApiAuthenticator(Context));
+        app = builder.Build();
         ApiApplication.Map(app, Context, TimeProvider.System);
     }
 
@@ -54,7 +57,7 @@ internal sealed class ApiHost : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
         builder.Services.AddRoutingCore();
-        var host = new ApiHost(builder.Build());
+        var host = new ApiHost(builder);
         host.Proposer = new StoreProposer(host.Store);
         await host.app.StartAsync();
         host.Client = new HttpClient { BaseAddress = new Uri(host.Address), Timeout = Patience };

@@ -28,7 +28,7 @@ internal static class CliRun
         {
             Out = output, Error = error, Clock = new QuickClock(),
             OpenOutput = () => new TextStream(output), OpenErrorOutput = () => new TextStream(error),
-        });
+        }.WithHostPaths());
         var exitCode = await CliApplication.RunAsync(args, hosts, context, ct).WaitAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
         return new CliOutcome(exitCode, output.ToString(), error.ToString());
     }

@@ -10,6 +10,7 @@ using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 using Orchestrator.Tests.Security;
 
@@ -197,7 +198,9 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
             IPAddress.Loopback,
             0,
             listen => ClusterPort.Listen(listen, new LiveIdentity(identity), TimeProvider.System, NullLogger.Instance)));
+        builder.Services.AddAccessControl(new ClusterAuthenticator());
         var built = builder.Build();
+        ClusterCall.UsePipeline(built);
         DispatchingEndpoints.Map(built, Store, () => Leading, () => LeaderAddress);
         LeaderEndpoint.Map(built, (term, ct) => NextLeader(term, ct));
         return built;

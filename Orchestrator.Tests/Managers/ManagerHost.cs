@@ -14,6 +14,7 @@ using Orchestrator.Managers;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Tests.Managers;
@@ -81,7 +82,9 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         builder.WebHost.ConfigureKestrel(options => options.Listen(IPAddress.Loopback, port,
             listen => ClusterPort.Listen(listen, _identity, TimeProvider.System, NullLogger.Instance)));
         builder.Services.AddRoutingCore();
+        builder.Services.AddAccessControl(new ClusterAuthenticator());
         _app = builder.Build();
+        ClusterCall.UsePipeline(_app);
         PeerEndpoint.Map(_app, () => _receiver, NullLogger.Instance);
         GroupEndpoints.Map(_app, () => _admission);
         await _app.StartAsync();

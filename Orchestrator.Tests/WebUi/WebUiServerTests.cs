@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Configuration;
+using Orchestrator.Hosting;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 using Orchestrator.Security;
@@ -17,6 +18,7 @@ namespace Orchestrator.Tests.WebUi;
 public sealed class WebUiServerTests
 {
     private ApiHost _host = null!;
+    private ApiServer _socket = null!;
     private WebUiServer _server = null!;
     private WebCertificate _certificate = null!;
     private DirectoryInfo _directory = null!;
@@ -30,6 +32,7 @@ public sealed class WebUiServerTests
     {
         _client.Dispose();
         await _server.DisposeAsync();
+        await _socket.DisposeAsync();
         _certificate.Dispose();
         await _host.DisposeAsync();
         _directory.Delete(recursive: true);
@@ -178,11 +181,74 @@ public sealed class WebUiServerTests
         Assert.That((await NextAsync(events, limit.Token))["Lists"]!.ToJsonString(), Is.EqualTo("[\"config\"]"));
     }
 
-    [Test]
-    public async Task The_page_hears_which_commands_it_may_run()
+    [TestCase("{}", false)]
+    [TestCase("""{"LooksOnly":true}""", true)]
+    public async Task The_session_reports_whether_the_token_is_read_only(string request, bool isReadOnly)
     {
-        Assert.That(await CommandsAsync("{}"), Does.Contain("service scale").And.Contain("stack deploy"));
-        Assert.That(await CommandsAsync("""{"LooksOnly":true}"""), Is.Empty);
+        var session = await SendAsync("/session", await TokenAsync(request));
+        Assert.That((bool)JsonNode.Parse(await session.Content.ReadAsStringAsync())!["LooksOnly"]!, Is.EqualTo(isReadOnly));
+    }
+
+    [TestCase("GET", "/signin.js", 200)]
+    [TestCase("HEAD", "/icon.svg", 200)]
+    [TestCase("GET", "/main.js", 401)]
+    [TestCase("GET", "/missing.js", 404)]
+    [TestCase("POST", "/main.js", 405)]
+    public async Task Only_the_sign_in_files_are_public(string method, string path, int status) =>
+        Assert.That((int)(await SendAsync(path, token: null, new HttpMethod(method))).StatusCode, Is.EqualTo(status));
+
+    [TestCase("join-token manager")]
+    [TestCase("backup --passphrase-file /upload -")]
+    [TestCase("restore --passphrase-file /upload -")]
+    [TestCase("ui")]
+    [TestCase("rotate-key")]
+    [TestCase("log-level debug")]
+    [TestCase("hook ls")]
+    [TestCase("network prune --force")]
+    public async Task A_command_has_only_the_permissions_of_its_token(string line)
+    {
+        var response = await RunAsync(line);
+        Assert.That(response.Status, Is.EqualTo(400), response.Body);
+        Assert.That(response.Message, Is.EqualTo("Arguments: the page does not run this command"));
+    }
+
+    [TestCase("secret create copy DIR/private", "is missing")]
+    [TestCase("stack config -c DIR/private", "there is no file")]
+    [TestCase("restore DIR/private", "no such file")]
+    [TestCase("backup --force DIR/private", "no file may be written")]
+    [TestCase("-H unix://DIR/api.sock join-token manager", "--host is not available")]
+    [TestCase("daemon --help", "unknown command")]
+    public async Task A_command_has_no_access_to_the_host(string line, string error)
+    {
+        await File.WriteAllTextAsync(HostPath("private"), "content");
+        var response = await RunAsync(line.Replace("DIR", _directory.FullName, StringComparison.Ordinal));
+        Assert.That(response.Body, Does.Contain(error));
+        Assert.That(await File.ReadAllTextAsync(HostPath("private")), Is.EqualTo("content"));
+    }
+
+    [Test]
+    public async Task A_deployment_reads_no_environment_and_creates_no_folder()
+    {
+        var response = await RunAsync("stack deploy --detach --resolve-image never -c upload shop", $$"""
+            services:
+              web:
+                image: app:${PATH:-unset}
+                volumes: [".{{HostPath("data")}}:/data"]
+            """);
+        Assert.That(response.Body, Does.Contain("\"ExitCode\":0").And.Contain("no access to the host's files"));
+        Assert.That(_host.State.ServiceNamed("shop_web")!.Spec.Template.Container.Image, Is.EqualTo("app:unset"));
+        Assert.That(HostPath("data"), Does.Not.Exist);
+    }
+
+    [Test]
+    public async Task Revoking_a_token_aborts_its_stream()
+    {
+        using var limit = new CancellationTokenSource(ApiHost.Patience);
+        var token = await TokenAsync();
+        using var request = Request("/api/swarmnet/v1/watch", token);
+        using var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+        await _host.SendAsync("DELETE", $"/swarmnet/v1/page/tokens/{token.Split('.')[0]}");
+        await Assert.ThatAsync(() => response.Content.CopyToAsync(Stream.Null, limit.Token), Throws.InstanceOf<HttpRequestException>());
     }
 
     [Test]
@@ -212,8 +278,9 @@ public sealed class WebUiServerTests
         _directory = Directory.CreateTempSubdirectory("swarmnet-page-");
         _certificate = WebCertificate.OfOurOwn(
             Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
-        _server = await WebUiServer.StartAsync(
-            new HostContext(options with { SocketPath = "/none" }, TimeProvider.System, NullLoggerFactory.Instance), _host.Context, _certificate);
+        var context = new HostContext(options with { SocketPath = HostPath("api.sock") }, TimeProvider.System, NullLoggerFactory.Instance);
+        _socket = await ApiServer.StartAsync(context, _host.Context);
+        _server = await WebUiServer.StartAsync(context, _host.Context, _certificate);
         _client = new HttpClient(new SocketsHttpHandler { UseCookies = false })
         {
             BaseAddress = new Uri(_host.Context.Page!.Address), Timeout = ApiHost.Patience,
@@ -228,12 +295,18 @@ public sealed class WebUiServerTests
         return ((string)made.Json["Address"]!).Split("#token=")[1];
     }
 
-    /// <param name="request">for a token</param>
-    private async Task<string[]> CommandsAsync(string request)
+    private string HostPath(string name) => Path.Combine(_directory.FullName, name);
+
+    /// <summary>Runs a command with a writable token and one uploaded file, <c>/upload</c>.</summary>
+    private async Task<Answer> RunAsync(string line, string upload = "a long enough passphrase")
     {
-        var session = await SendAsync("/session", await TokenAsync(request));
-        var told = JsonNode.Parse(await session.Content.ReadAsStringAsync())!["Commands"]!.AsArray();
-        return [.. told.Select(command => (string)command!)];
+        var request = new JsonObject
+        {
+            ["Arguments"] = new JsonArray([.. line.Split(' ').Select(word => (JsonNode)word)]),
+            ["Files"] = new JsonObject { ["upload"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(upload)) },
+        };
+        using var response = await SendAsync("/run", await TokenAsync(), HttpMethod.Post, request.ToJsonString());
+        return new Answer((int)response.StatusCode, await response.Content.ReadAsStringAsync(), null);
     }
 
     private async Task<HttpResponseMessage> SendAsync(

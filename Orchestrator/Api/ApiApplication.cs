@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Backups;
 using Orchestrator.Api.Events;
@@ -19,31 +21,45 @@ using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Api.Webhooks;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api;
 
 /// <summary>The swarm part of the Docker Engine API.</summary>
 public static class ApiApplication
 {
-    /// <summary>
-    /// Puts the whole API into the application; it needs nothing registered but routing, which
-    /// <c>WebApplication.CreateSlimBuilder</c> does. Nothing of the request pipeline may come after it.
-    /// </summary>
+    /// <summary>Builds the API listener, which authenticates with <see cref="ApiAuthenticator"/>.</summary>
     public static void Map(WebApplication app, ApiContext context, TimeProvider time)
     {
-        var logger = app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Orchestrator.Api");
+        UseRequestGate(app, context); // before routing: it removes the API version from the path
+        app.UseAccessControl();
+        UseFreshnessGate(app, context);
+        MapRoutes(app, context, time);
+    }
+
+    public static void UseRequestGate(IApplicationBuilder app, ApiContext context)
+    {
+        var services = app.ApplicationServices;
+        var logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Orchestrator.Api");
         var bodies = new RequestBodyLimiter();
-        app.Lifetime.ApplicationStopped.Register(bodies.Dispose);
+        services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(bodies.Dispose);
         app.Use(next => new RequestGate(next, context, bodies, logger).InvokeAsync);
-        app.UseRouting(); // here, not first: the gate takes the version off the path
-        app.Use(next => new FreshnessGate(next, context).InvokeAsync); // and here: it looks at the endpoint
+    }
+
+    /// <summary>Belongs after access control, so that a denied request costs the leader nothing.</summary>
+    public static void UseFreshnessGate(IApplicationBuilder app, ApiContext context) =>
+        app.Use(next => new FreshnessGate(next, context).InvokeAsync);
+
+    /// <summary>Registers all routes of the API. A new resource adds one line here.</summary>
+    public static void MapRoutes(IEndpointRouteBuilder app, ApiContext context, TimeProvider time)
+    {
         var always = app.MapGroup("").AnswersAlways();
         new SystemEndpoints(context, time).Map(always);
         EngineEndpoints.Map(always);
         new MetricsEndpoint(context).Map(always);
         new ImageEndpoints(context).Map(always);
         new LogLevelEndpoint(context).Map(always);
-        always.Map("/{**path}", NotFoundAsync);
+        always.Map("/{**path}", NotFoundAsync).Requires(Verb.Read, "api");
         new SwarmEndpoints(context).Map(app);
         new RecoveryEndpoints(context).Map(app);
         new RebalanceEndpoints(context).Map(app);
@@ -67,13 +83,22 @@ public static class ApiApplication
         new DeployWebhookEndpoints(context).Map(app);
     }
 
-    /// <summary>Puts <c>/metrics</c> and nothing else into the application.</summary>
-    public static void MapMetrics(WebApplication app, ApiContext context) => new MetricsEndpoint(context).Map(app);
+    /// <summary>Builds the metrics listener, which authenticates with <see cref="MetricsAuthenticator"/>.</summary>
+    public static void MapMetrics(WebApplication app, ApiContext context)
+    {
+        app.UseAccessControl();
+        new MetricsEndpoint(context).Map(app);
+    }
 
-    /// <summary>Puts the calls of services' hooks and nothing else into the application.</summary>
-    public static void MapHooks(WebApplication app, ApiContext context, ILogger logger) =>
-        app.Run(new DeployWebhookHandler(context, logger).AnswerAsync);
+    /// <summary>Builds the webhook listener, which authenticates with <see cref="WebhookAuthenticator"/>.</summary>
+    public static void MapHooks(WebApplication app, ApiContext context, ILogger logger)
+    {
+        var handler = new DeployWebhookHandler(context, logger);
+        app.Use(next => http => handler.HandleErrorsAsync(http, next));
+        app.UseAccessControl();
+        handler.Map(app);
+    }
 
     /// <summary>For a wrong method too, as Docker does.</summary>
-    private static Task NotFoundAsync(HttpContext http) => throw ApiException.Missing("page not found");
+    public static Task NotFoundAsync(HttpContext http) => throw ApiException.Missing("page not found");
 }

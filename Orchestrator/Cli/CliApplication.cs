@@ -65,7 +65,7 @@ public static class CliApplication
         CheckCount(command, normal.Arguments.Count);
         command.SetAction(async (parsed, token) =>
         {
-            using var invocation = new Invocation(command, parsed, context, options.Address(context.Variable));
+            using var invocation = new Invocation(command, parsed, context, options.Address(context));
             return await command.Run(invocation, token);
         });
         return InvokeAsync(command, command.Path, normal, context, ct);

@@ -1,10 +1,15 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Backups;
 using Orchestrator.Cli.Credentials;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli;
 
-/// <summary>Everything of the machine that a command may see. Tests pass their own.</summary>
+/// <summary>
+/// A command's only access to the host. The web UI runs commands inside the daemon, so the default of every member
+/// must deny access to files, environment and programs.
+/// </summary>
 public sealed record CliContext
 {
     /// <summary>Data.</summary>
@@ -28,6 +33,24 @@ public sealed record CliContext
 
     public Func<string, byte[]> ReadFile { get; init; } = path =>
         throw new FileNotFoundException($"no such file: {path}");
+
+    /// <summary>The only daemon that the command may reach; null lets <c>--host</c> choose one.</summary>
+    public ApiAddress? FixedAddress { get; init; }
+
+    /// <summary><c>user@host</c>, as ssh takes it.</summary>
+    public Func<string> SshDestination { get; init; } = () => "USER@HOST";
+
+    internal Func<string, Stream> OpenFile { get; private init; } = path =>
+        throw new FileNotFoundException($"no such file: {path}");
+
+    /// <summary>Takes the path, and whether an existing file may be replaced.</summary>
+    internal Func<string, bool, OutputFile> CreateFile { get; private init; } = (path, _) =>
+        throw new CliException(ExitCode.Failed, $"no file may be written: {path}");
+
+    internal Func<string, bool> PathExists { get; private init; } = _ => false;
+
+    internal Action<string> CreateFolder { get; private init; } = _ =>
+        throw new UnauthorizedAccessException("this command has no access to the host's files; check that it exists");
 
     /// <summary>Replaces a file that only its owner may read; its directory is made too.</summary>
     public Action<string, byte[]> WriteSecretFile { get; init; } = (path, _) =>
@@ -75,7 +98,7 @@ public sealed record CliContext
     public bool IsDumb => Variable("TERM") is "dumb";
 
     /// <summary>The real process.</summary>
-    public static CliContext OfProcess() => new()
+    public static CliContext OfProcess() => new CliContext
     {
         Out = Writer(Console.OpenStandardOutput()),
         // Console.Error would look up the encoding of the locale first, which no reader of ours needs.
@@ -96,7 +119,17 @@ public sealed record CliContext
         OpenErrorOutput = Console.OpenStandardError,
         AskSecret = SecretPrompt.Ask,
         OpenPage = Browser.Open,
+        SshDestination = () => $"{Environment.UserName}@{Environment.MachineName}",
         HandleSignals = true,
+    }.WithHostPaths();
+
+    /// <summary>Gives access to backup files and bind mount sources on the real file system.</summary>
+    internal CliContext WithHostPaths() => this with
+    {
+        OpenFile = File.OpenRead,
+        CreateFile = OutputFile.Create,
+        PathExists = Path.Exists,
+        CreateFolder = path => Directory.CreateDirectory(path),
     };
 
     private static StreamWriter Writer(Stream stream) => new(stream) { AutoFlush = false };

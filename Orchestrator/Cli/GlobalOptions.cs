@@ -44,9 +44,11 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest, string? Host, b
             Suggestions.DidYouMean(word, ["--host", "--help", "--version"]) ?? "See: swarmnet --help");
 
     /// <summary>The flag over the environment over the default.</summary>
-    public ApiAddress Address(Func<string, string?> variable)
+    public ApiAddress Address(CliContext context)
     {
-        var fromVariable = variable(ApiAddress.Variable);
+        if (context.FixedAddress is { } address)
+            return Host is null ? address : throw CliException.Usage("--host is not available here");
+        var fromVariable = context.Variable(ApiAddress.Variable);
         var text = Host ?? (string.IsNullOrEmpty(fromVariable) ? ApiAddress.Default : fromVariable);
         try
         {

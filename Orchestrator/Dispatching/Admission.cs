@@ -19,12 +19,21 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
 
     private readonly TokenBucket _joins = new(JoinBurst, JoinsPerSecond, context.Time);
 
+    /// <summary>Authenticates a joining host. <see cref="JoinAsync"/> checks again within its transaction.</summary>
+    /// <exception cref="RefusedException">the token is invalid, or the rate limit is exceeded</exception>
+    public void RequireJoinToken(string token)
+    {
+        if (!_joins.TryTake())
+            throw Refused(StatusCodes.Status429TooManyRequests, "too many hosts join at once: try again in a second");
+        var cluster = Cluster();
+        using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
+        RoleOf(token, cluster, ca);
+    }
+
     /// <summary>Creates the node and its certificate; the token decides the role.</summary>
     /// <exception cref="RefusedException">with what the host's user should know</exception>
     public async Task<JoinResponse> JoinAsync(JoinRequest request, CancellationToken ct)
     {
-        if (!_joins.TryTake())
-            throw Refused(StatusCodes.Status429TooManyRequests, "too many hosts join at once: try again in a second");
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var cluster = Cluster();

@@ -1,9 +1,11 @@
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
 
@@ -25,20 +27,21 @@ public static class DispatchingEndpoints
         IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> leading, Func<string> leaderAddress)
     {
         var gate = new LeaderGate(leading, leaderAddress);
-        routes.MapGet(ClusterPaths.Ca, context => ClusterCall.AnswerAsync(context, () => CaAsync(context, store)));
-        Post(ClusterPaths.Join, JoinAsync);
-        Post(ClusterPaths.Renew, RenewAsync);
-        Post(ClusterPaths.Leave, LeaveAsync);
-        Post(ClusterPaths.Withdraw, WithdrawAsync);
-        Post(ClusterPaths.Attach, AttachAsync);
-        Post(ClusterPaths.Detach, DetachAsync);
-        Post(ClusterPaths.Session, SessionAsync);
-        Post(ClusterPaths.Logs + "/{requestId}", LogsAsync);
-        Post(ClusterPaths.ManagerLogs, ManagerLogsAsync);
+        routes.MapGet(ClusterPaths.Ca, context => CaAsync(context, store)).Requires(Verb.Read, "ca-certificate");
+        Post(ClusterPaths.Join, JoinAsync).Requires(Verb.Create, "node")
+            .WithMetadata(new BodyCredential(context => AuthenticateJoinAsync(context, gate)));
+        Post(ClusterPaths.Renew, RenewAsync).Requires(Verb.Create, "node-certificate");
+        Post(ClusterPaths.Leave, LeaveAsync).Requires(Verb.Delete, "membership");
+        Post(ClusterPaths.Withdraw, WithdrawAsync).Requires(Verb.Delete, "membership");
+        Post(ClusterPaths.Attach, AttachAsync).Requires(Verb.Create, "attachment");
+        Post(ClusterPaths.Detach, DetachAsync).Requires(Verb.Delete, "attachment");
+        Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
+        Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
+        Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
 
-        void Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
-            routes.MapPost(path, context => ClusterCall.AnswerAsync(
-                context, () => gate.PassAsync(context, (dispatcher, ct) => handle(context, dispatcher, ct))));
+        IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
+            routes.MapPost(
+                path, context => gate.PassAsync(context, (dispatcher, ct) => handle(context, dispatcher, ct)));
     }
 
     private static Task CaAsync(HttpContext context, StateStore store)
@@ -49,9 +52,21 @@ public static class DispatchingEndpoints
         return context.Response.WriteAsync(cluster.CaCertificate, context.RequestAborted);
     }
 
+    /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
+    private static async ValueTask<Caller> AuthenticateJoinAsync(HttpContext context, LeaderGate gate)
+    {
+        await gate.PassAsync(context, async (dispatcher, ct) =>
+        {
+            var request = await ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
+            dispatcher.Admission.RequireJoinToken(request.Token);
+            context.Features.Set(request);
+        });
+        return new Caller("joining node", AccessRole.JoiningNode);
+    }
+
     private static async Task JoinAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
-        var request = await ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
+        var request = context.Features.GetRequiredFeature<JoinRequest>();
         await WriteAsync(context, await dispatcher.Admission.JoinAsync(request, ct), ct);
     }
 

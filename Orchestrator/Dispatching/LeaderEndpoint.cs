@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Dispatching;
@@ -18,13 +19,11 @@ public static class LeaderEndpoint
     /// manager takes no part in the group, or not any more</param>
     public static void Map(
         IEndpointRouteBuilder routes, Func<ulong, CancellationToken, Task<LeaderNotice?>> next) =>
-        routes.MapGet(
-            ClusterPaths.Leader, context => ClusterCall.AnswerAsync(context, () => ServeAsync(context, next)));
+        routes.MapGet(ClusterPaths.Leader, context => ServeAsync(context, next)).Requires(Verb.Read, "leader");
 
     private static async Task ServeAsync(
         HttpContext context, Func<ulong, CancellationToken, Task<LeaderNotice?>> next)
     {
-        ClusterCall.PeerOf(context);
         var server = context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, server);
         LeaderNotice? notice;

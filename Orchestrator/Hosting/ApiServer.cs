@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Orchestrator.Api;
+using Orchestrator.Api.Http;
 using Orchestrator.Configuration;
 using Orchestrator.Infrastructure;
 
@@ -30,7 +31,7 @@ internal sealed class ApiServer : IAsyncDisposable
     {
         var path = context.Options.SocketPath;
         await ClearStaleSocketAsync(path);
-        var application = WebServer.Create(context.Logging, kestrel =>
+        var application = WebServer.Create(context.Logging, new ApiAuthenticator(api), kestrel =>
         {
             WebServer.Limit(kestrel.Limits);
             kestrel.ListenUnixSocket(path, options => options.Protocols = HttpProtocols.Http1);

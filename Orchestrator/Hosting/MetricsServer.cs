@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
+using Orchestrator.Api.Metrics;
 using Orchestrator.Configuration;
 using Orchestrator.Infrastructure;
 
@@ -22,13 +23,12 @@ internal static partial class MetricsServer
     {
         if (context.Options.MetricsAddress is not { } address)
             return null;
-        var application = WebServer.Create(context.Logging, kestrel =>
+        var application = WebServer.Create(context.Logging, new MetricsAuthenticator(), kestrel =>
         {
             kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Limits.MaxRequestBodySize = 0;
             kestrel.Listen(address, options => options.Protocols = HttpProtocols.Http1);
         });
-        application.UseRouting();
         ApiApplication.MapMetrics(application, api);
         await application.StartAsync($"--metrics-addr: cannot serve metrics on {address}");
         LogServes(context.Logging.CreateLogger(typeof(MetricsServer)), application.Urls.First());

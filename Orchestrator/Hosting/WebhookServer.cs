@@ -29,7 +29,7 @@ internal static partial class WebhookServer
             return null;
         var logger = context.Logging.CreateLogger(typeof(WebhookServer));
         // The paths are secrets, and a web server writes those of requests that it does not understand.
-        var application = WebServer.Create(NullLoggerFactory.Instance, kestrel =>
+        var application = WebServer.Create(NullLoggerFactory.Instance, new WebhookAuthenticator(api), kestrel =>
         {
             kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Limits.MaxRequestBodySize = DeployWebhookHandler.MostOfBody;

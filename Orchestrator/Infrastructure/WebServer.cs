@@ -10,6 +10,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Configuration;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Infrastructure;
 
@@ -22,7 +23,8 @@ internal static class WebServer
     /// <summary>Bytes of a request that are read ahead of its handler.</summary>
     private const long ConnectionBuffer = 64 * 1024;
 
-    public static WebApplication Create(ILoggerFactory logging, Action<KestrelServerOptions> listen)
+    public static WebApplication Create(
+        ILoggerFactory logging, IAuthenticator authenticator, Action<KestrelServerOptions> listen)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
@@ -36,6 +38,7 @@ internal static class WebServer
             listen(options);
         });
         builder.Services.AddRoutingCore();
+        builder.Services.AddAccessControl(authenticator);
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, NoLifetime>());
         builder.Services.Replace(ServiceDescriptor.Singleton(logging));
         return builder.Build();

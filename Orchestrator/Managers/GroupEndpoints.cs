@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Managers;
@@ -15,8 +16,10 @@ internal static class GroupEndpoints
     /// <param name="admission">null while this host takes no part in the managers' group</param>
     public static void Map(IEndpointRouteBuilder routes, Func<GroupAdmission?> admission)
     {
-        routes.MapGet(GroupPaths.Group, context => AnswerAsync(context, admission, DescribeAsync));
-        routes.MapPost(GroupPaths.Join, context => AnswerAsync(context, admission, JoinAsync));
+        routes.MapGet(GroupPaths.Group, context => AnswerAsync(context, admission, DescribeAsync))
+            .Requires(Verb.Read, "raft-member");
+        routes.MapPost(GroupPaths.Join, context => AnswerAsync(context, admission, JoinAsync))
+            .Requires(Verb.Create, "raft-member");
     }
 
     private static Task<RaftGroup> DescribeAsync(HttpContext context, GroupAdmission group, PeerIdentity peer) =>
@@ -29,15 +32,13 @@ internal static class GroupEndpoints
         return await group.JoinAsync(peer, request, context.RequestAborted);
     }
 
-    private static Task AnswerAsync(
+    private static async Task AnswerAsync(
         HttpContext context,
         Func<GroupAdmission?> admission,
-        Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> ask) =>
-        ClusterCall.AnswerAsync(context, async () =>
-        {
-            var peer = ClusterCall.PeerOf(context);
-            var group = admission() ?? throw new RefusedException(503, "this manager is not ready yet");
-            var answer = RecordSerializer.Serialize(await ask(context, group, peer));
-            await ClusterCall.WriteAsync(context, answer, context.RequestAborted);
-        });
+        Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> ask)
+    {
+        var group = admission() ?? throw new RefusedException(503, "this manager is not ready yet");
+        var answer = RecordSerializer.Serialize(await ask(context, group, ClusterCall.PeerOf(context)));
+        await ClusterCall.WriteAsync(context, answer, context.RequestAborted);
+    }
 }

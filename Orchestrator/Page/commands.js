@@ -1,15 +1,13 @@
 /** Every change is a command of swarmnet: people can copy it, and the server runs the very same one. */
-import { session } from './server.js';
 import { redraw } from './view.js';
 
 const quoted = text => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 export const commandLine = command => ['swarmnet', ...command].map(quoted).join(' ');
 
-/** The command in a line that the managers propose; null when it is another program's, or nothing for the page. */
+/** The command in a line that the managers propose; null when it is not a plain swarmnet command. */
 export function commandIn(line) {
-    const words = /^swarmnet ([\w@%+=:,./ -]+)$/.exec(line ?? '')?.[1].split(' ');
-    return words && session.Commands.includes(words.slice(0, 2).join(' ')) ? words : null;
+    return /^swarmnet ([\w@%+=:,./ -]+)$/.exec(line ?? '')?.[1].split(' ') ?? null;
 }
 
 let copied = '';

@@ -10,7 +10,7 @@ export class Refusal extends Error {
 }
 
 /** What this browser may do, and which host answers. */
-export const session = { LooksOnly: true, ExpiresAt: '', Node: '', Commands: [] };
+export const session = { LooksOnly: true, ExpiresAt: '', Node: '' };
 
 /** How far the server's clock is ahead, in milliseconds. */
 let ahead = 0;

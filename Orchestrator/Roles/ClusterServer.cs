@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Dispatching;
 using Orchestrator.Infrastructure;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Roles;
 
@@ -29,7 +30,7 @@ internal sealed class ClusterServer : IAsyncDisposable
     {
         var logger = context.Logging.CreateLogger<ClusterServer>();
         ListenOptions? bound = null;
-        var application = WebServer.Create(context.Logging, kestrel =>
+        var application = WebServer.Create(context.Logging, new ClusterAuthenticator(), kestrel =>
         {
             kestrel.Limits.MaxConcurrentConnections = MostConnections;
             kestrel.Listen(listen, options =>
@@ -38,6 +39,7 @@ internal sealed class ClusterServer : IAsyncDisposable
                 ClusterPort.Listen(options, identity, context.Time, logger);
             });
         });
+        ClusterCall.UsePipeline(application);
         map(application);
         try
         {

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Logs;
 using Orchestrator.Consensus.Log;
@@ -49,6 +50,22 @@ internal sealed class RunningManager : IAsyncDisposable
         }
     }
 
+    /// <summary>Registers all routes of the cluster port.</summary>
+    /// <param name="side">returns null until the port is open</param>
+    public static void MapRoutes(
+        IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> side, HostContext context)
+    {
+        var logger = context.Logging.CreateLogger<RunningManager>();
+        DispatchingEndpoints.Map(
+            routes, store, () => side()?._role?.Dispatcher, () => side()?._role?.LeaderAddress ?? "");
+        LeaderEndpoint.Map(
+            routes, (term, ct) => side()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
+        GroupEndpoints.Map(routes, () => side()?._role?.Admission);
+        PeerEndpoint.Map(routes, () => side()?._role?.Receiver, logger);
+        PeerLinksEndpoint.Map(
+            routes, () => side()?._role?.Node.Status, peer => side()?._role?.IsManager(peer) ?? false, context.Time);
+    }
+
     /// <summary>Listens, and then takes part in the managers' group.</summary>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
@@ -58,18 +75,8 @@ internal sealed class RunningManager : IAsyncDisposable
         // The door first: what it is reached under is part of the member. Until there is one, callers are told to wait.
         RunningManager? side = null;
         var store = new StateStore();
-        var logger = context.Logging.CreateLogger<RunningManager>();
-        var server = await ClusterServer.StartAsync(options.Addresses.Listen, identity, context, routes =>
-        {
-            DispatchingEndpoints.Map(
-                routes, store, () => side?._role?.Dispatcher, () => side?._role?.LeaderAddress ?? "");
-            LeaderEndpoint.Map(
-                routes, (term, ct) => side?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
-            GroupEndpoints.Map(routes, () => side?._role?.Admission);
-            PeerEndpoint.Map(routes, () => side?._role?.Receiver, logger);
-            PeerLinksEndpoint.Map(
-                routes, () => side?._role?.Node.Status, peer => side?._role?.IsManager(peer) ?? false, context.Time);
-        });
+        var server = await ClusterServer.StartAsync(
+            options.Addresses.Listen, identity, context, routes => MapRoutes(routes, store, () => side, context));
         side = new RunningManager(
             server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
         try

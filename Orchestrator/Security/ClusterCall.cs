@@ -1,7 +1,9 @@
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Security;
 
@@ -12,9 +14,12 @@ internal static class ClusterCall
 
     /// <exception cref="RefusedException">the caller has shown no certificate of this cluster</exception>
     public static PeerIdentity PeerOf(HttpContext context) =>
-        PeerIdentity.Of(context.Connection.ClientCertificate) ?? throw new RefusedException(
-            StatusCodes.Status403Forbidden,
-            "only nodes of this cluster may do this: connect with a node's certificate");
+        Caller.Of(context).Node
+        ?? throw new RefusedException(StatusCodes.Status403Forbidden, ClusterAuthenticator.NodesOnly);
+
+    /// <summary>Adds the middleware of the cluster port: error responses, then access control.</summary>
+    public static void UsePipeline(IApplicationBuilder app) =>
+        app.Use(next => context => AnswerAsync(context, () => next(context))).UseAccessControl();
 
     /// <summary>The whole body.</summary>
     /// <exception cref="BadHttpRequestException">it is longer than that</exception>

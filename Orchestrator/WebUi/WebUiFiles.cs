@@ -5,27 +5,26 @@ using System.Text;
 
 namespace Orchestrator.WebUi;
 
-/// <summary>What the page consists of, from inside the program.</summary>
-/// <param name="folder">what browsers have in front of its paths, <c>/</c> unless a proxy adds something</param>
-internal sealed class WebUiFiles(string folder)
+/// <summary>The web UI's static files, embedded in the executable.</summary>
+/// <param name="basePath">the path prefix that browsers see: <c>/</c> unless a reverse proxy adds one</param>
+internal sealed class WebUiFiles(string basePath)
 {
     public const string Index = "index.html";
-    public const string SignIn = "signin.html";
 
     private const string Prefix = "Page/";
 
-    /// <summary>In pages; all their addresses are relative to it.</summary>
+    /// <summary>All URLs in the HTML files are relative to this element.</summary>
     private const string Base = "<base href=\"/\">";
 
     private static readonly Assembly Program = typeof(WebUiFiles).Assembly;
 
-    /// <summary>Read when first asked for, since most daemons never are.</summary>
-    private readonly Lazy<Dictionary<string, PageFile>> _files = new(() => Program.GetManifestResourceNames()
+    /// <summary>Loaded on first use: most daemons never serve the web UI.</summary>
+    private readonly Lazy<Dictionary<string, WebUiFile>> _files = new(() => Program.GetManifestResourceNames()
         .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal))
-        .ToDictionary(name => name[Prefix.Length..], name => Read(name, folder), StringComparer.Ordinal));
+        .ToDictionary(name => name[Prefix.Length..], name => Read(name, basePath), StringComparer.Ordinal));
 
-    /// <param name="path">begins with a slash; what is no file is a place within the page</param>
-    public PageFile? Find(string path)
+    /// <param name="path">begins with a slash; a path without an extension is a client-side route</param>
+    public WebUiFile? Find(string path)
     {
         var name = path[1..];
         if (_files.Value.TryGetValue(name, out var file))
@@ -34,7 +33,7 @@ internal sealed class WebUiFiles(string folder)
             ? null : _files.Value[Index];
     }
 
-    private static PageFile Read(string resource, string folder)
+    private static WebUiFile Read(string resource, string basePath)
     {
         using var stream = Program.GetManifestResourceStream(resource)!;
         var content = new byte[stream.Length];
@@ -42,8 +41,8 @@ internal sealed class WebUiFiles(string folder)
         var name = resource[Prefix.Length..];
         if (name.EndsWith(".html", StringComparison.Ordinal))
             content = Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(content).Replace(
-                Base, $"<base href=\"{WebUtility.HtmlEncode(folder)}\">", StringComparison.Ordinal));
-        return new PageFile(name, TypeOf(name), content, $"\"{Convert.ToHexString(SHA256.HashData(content), 0, 8)}\"");
+                Base, $"<base href=\"{WebUtility.HtmlEncode(basePath)}\">", StringComparison.Ordinal));
+        return new(name, TypeOf(name), content, $"\"{Convert.ToHexString(SHA256.HashData(content), 0, 8)}\"");
     }
 
     private static string TypeOf(string name) => Path.GetExtension(name) switch
@@ -57,10 +56,4 @@ internal sealed class WebUiFiles(string folder)
     };
 }
 
-/// <param name="Tag">changes with the content</param>
-internal sealed record PageFile(string Name, string ContentType, ReadOnlyMemory<byte> Content, string Tag)
-{
-    /// <summary>What a browser needs to ask for a token.</summary>
-    public bool IsForAll => Name.StartsWith("signin.", StringComparison.Ordinal) || Name.EndsWith(
-        ".svg", StringComparison.Ordinal);
-}
+internal sealed record WebUiFile(string Name, string ContentType, ReadOnlyMemory<byte> Content, string ETag);

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
 using Orchestrator.Api.Tokens;
@@ -7,36 +8,31 @@ using Orchestrator.Configuration;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.WebUi;
 
-/// <summary>
-/// The page of the cluster, and below <c>/api</c> what of the API it needs. <see cref="PageGate"/> says who gets what.
-/// </summary>
+/// <summary>The web UI listener: static files, commands, and the API under <c>/api</c>.</summary>
 internal sealed partial class WebUiServer : IAsyncDisposable
 {
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly WebApplication? _application;
 
     private WebUiServer(WebApplication? application) => _application = application;
 
-    /// <exception cref="OptionException">the address that was asked for cannot be listened on</exception>
+    /// <exception cref="OptionException">the configured address cannot be listened on</exception>
     public static async Task<WebUiServer> StartAsync(HostContext context, ApiContext api, WebCertificate certificate)
     {
         var options = context.Options;
         if (!options.ServesPage)
             return new WebUiServer(null);
         var address = options.PageAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.PagePort);
-        var application = WebServer.Create(context.Logging, kestrel =>
+        var application = Create(context, api, kestrel =>
         {
             WebServer.Limit(kestrel.Limits);
             kestrel.ListenForSecrets(address, certificate);
         });
-        var files = new WebUiFiles(options.PageUrl?.AbsolutePath ?? "/");
-        application.Use(next => new PageGate(next, api, files, options, context.Time).InvokeAsync);
-        ApiApplication.Map(application, api, context.Time);
-        new WebUiEndpoints(api, options.SocketPath, context.Time).Map(application);
         var logger = context.Logging.CreateLogger<WebUiServer>();
         try
         {
@@ -55,11 +51,33 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         return new WebUiServer(application);
     }
 
+    /// <summary>Builds the pipeline and the routes without starting to listen.</summary>
+    public static WebApplication Create(HostContext context, ApiContext api, Action<KestrelServerOptions> listen)
+    {
+        var basePath = context.Options.PageUrl?.AbsolutePath ?? "/";
+        var files = new FileEndpoints(new WebUiFiles(basePath));
+        var application = WebServer.Create(context.Logging, new WebUiAuthenticator(api, files), listen);
+        application.Use(next => new BrowserGuard(next, api, context.Options).InvokeAsync);
+        application.UseAccessControl();
+        // Only requests with a bearer token reach the API's middleware; static files do not need it.
+        application.UseWhen(http => http.Features.Get<PageToken>() is not null, branch =>
+        {
+            branch.Use(next => new RevocationMonitor(next, api, context.Time).InvokeAsync);
+            ApiApplication.UseRequestGate(branch, api);
+            ApiApplication.UseFreshnessGate(branch, api);
+        });
+        files.Map(application);
+        new SessionEndpoint(api, basePath).Map(application);
+        new CommandEndpoint(context.Options.SocketPath, context.Time).Map(application);
+        ApiApplication.MapRoutes(application.MapGroup("/api"), api, context.Time);
+        return application;
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_application is null)
             return;
-        using var limit = new CancellationTokenSource(StopLimit);
+        using var limit = new CancellationTokenSource(StopTimeout);
         await _application.StopAsync(limit.Token);
         await _application.DisposeAsync();
     }

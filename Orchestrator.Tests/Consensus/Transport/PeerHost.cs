@@ -12,6 +12,7 @@ using Orchestrator.Consensus.Transport;
 using Orchestrator.Dispatching;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Tests.Consensus.Transport;
 
@@ -71,7 +72,9 @@ internal sealed class PeerHost : IAsyncDisposable
         builder.WebHost.ConfigureKestrel(options => options.Listen(IPAddress.Loopback, port,
             listen => ClusterPort.Listen(listen, new LiveIdentity(_identity), TimeProvider.System, NullLogger.Instance)));
         builder.Services.AddRoutingCore();
+        builder.Services.AddAccessControl(new ClusterAuthenticator());
         _app = builder.Build();
+        ClusterCall.UsePipeline(_app);
         PeerEndpoint.Map(_app, () => Receiver, NullLogger.Instance);
         PeerLinksEndpoint.Map(_app, () => Receiver is null ? null : Status, peer => IsManager(peer), Clock);
         await _app.StartAsync();

@@ -9,6 +9,7 @@ using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
 
@@ -21,10 +22,10 @@ internal sealed class RecoveryEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).AnswersAlways();
-        routes.MapPost("/swarmnet/v1/backup", BackupAsync).OnlyReads();
-        routes.MapPost("/swarmnet/v1/restore", RestoreAsync).AnswersAlways();
-        routes.MapPost("/swarmnet/v1/rotate-key", RotateKeyAsync);
+        routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).AnswersAlways().Requires(Verb.Read, "diagnosis");
+        routes.MapPost("/swarmnet/v1/backup", BackupAsync).OnlyReads().Requires(Verb.Create, "backup");
+        routes.MapPost("/swarmnet/v1/restore", RestoreAsync).AnswersAlways().Requires(Verb.Create, "cluster");
+        routes.MapPost("/swarmnet/v1/rotate-key", RotateKeyAsync).Requires(Verb.Update, "encryption-key");
     }
 
     private async Task DiagnoseAsync(HttpContext http)

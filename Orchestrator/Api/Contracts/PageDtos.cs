@@ -41,9 +41,6 @@ public sealed record PageSessionDto
 
     /// <summary>Name of the host that answers.</summary>
     public string Node { get; set; } = "";
-
-    /// <summary>First words of the commands that it may run: <c>service scale</c>.</summary>
-    public IReadOnlyList<string> Commands { get; set; } = [];
 }
 
 /// <summary>A command of <c>swarmnet</c>, to be run by the daemon.</summary>

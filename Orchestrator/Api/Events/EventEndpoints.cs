@@ -6,6 +6,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Events;
 
@@ -13,7 +14,8 @@ namespace Orchestrator.Api.Events;
 internal sealed class EventEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
-        "/events", http => context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, ct)));
+        "/events", http => context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, ct)))
+        .Requires(Verb.Read, "event");
 
     private static async Task StreamAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Nodes;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Events;
@@ -22,7 +23,8 @@ internal sealed class WatchEndpoint(ApiContext context)
     private const int Silence = 75;
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
-        "/swarmnet/v1/watch", http => context.WhileManagerAsync(http, (manager, ct) => FollowAsync(http, manager, ct)));
+        "/swarmnet/v1/watch", http => context.WhileManagerAsync(http, (manager, ct) => FollowAsync(http, manager, ct)))
+        .Requires(Verb.Read, "overview");
 
     private async Task FollowAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {

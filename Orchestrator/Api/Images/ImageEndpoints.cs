@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Registries;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Images;
 
@@ -14,8 +15,8 @@ internal sealed class ImageEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/distribution/{**name}", FindAsync);
-        routes.MapPost("/auth", LoginAsync);
+        routes.MapGet("/distribution/{**name}", FindAsync).Requires(Verb.Read, "image");
+        routes.MapPost("/auth", LoginAsync).Requires(Verb.Create, "registry-login");
     }
 
     /// <summary>

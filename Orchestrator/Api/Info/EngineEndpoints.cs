@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Info;
 
@@ -14,14 +15,17 @@ internal static class EngineEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/containers/json", EmptyListAsync);
-        routes.MapGet("/images/json", EmptyListAsync);
-        routes.MapGet("/volumes", http => Respond.JsonAsync(http, new VolumeListDto(), WireJson.Default.VolumeListDto));
-        routes.MapGet("/containers/{id}/json", http => throw Missing(http, "No such container"));
-        routes.MapGet("/images/{**id}", http => throw ApiException.Missing($"No such image: {ImageName(http)}"));
-        routes.MapGet("/volumes/{id}", http => throw Missing(http, "No such volume"));
-        routes.MapGet("/plugins", EmptyListAsync);
-        routes.MapGet("/plugins/{**id}", http => throw Missing(http, "No such plugin"));
+        routes.MapGet("/containers/json", EmptyListAsync).Requires(Verb.Read, "engine");
+        routes.MapGet("/images/json", EmptyListAsync).Requires(Verb.Read, "engine");
+        routes.MapGet("/volumes", http => Respond.JsonAsync(http, new VolumeListDto(), WireJson.Default.VolumeListDto))
+            .Requires(Verb.Read, "engine");
+        routes.MapGet("/containers/{id}/json", http => throw Missing(http, "No such container"))
+            .Requires(Verb.Read, "engine");
+        routes.MapGet("/images/{**id}", http => throw ApiException.Missing($"No such image: {ImageName(http)}"))
+            .Requires(Verb.Read, "engine");
+        routes.MapGet("/volumes/{id}", http => throw Missing(http, "No such volume")).Requires(Verb.Read, "engine");
+        routes.MapGet("/plugins", EmptyListAsync).Requires(Verb.Read, "engine");
+        routes.MapGet("/plugins/{**id}", http => throw Missing(http, "No such plugin")).Requires(Verb.Read, "engine");
     }
 
     private static Task EmptyListAsync(HttpContext http) =>

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Info;
 
@@ -13,8 +14,8 @@ internal sealed class LogLevelEndpoint(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet(Path, TellAsync);
-        routes.MapPost(Path, SetAsync);
+        routes.MapGet(Path, TellAsync).Requires(Verb.Read, "log-level");
+        routes.MapPost(Path, SetAsync).Requires(Verb.Update, "log-level");
     }
 
     private Task TellAsync(HttpContext http) => Respond.JsonAsync(

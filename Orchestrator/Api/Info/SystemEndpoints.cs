@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Info;
 
@@ -13,9 +14,9 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapMethods("/_ping", [HttpMethods.Get, HttpMethods.Head], PingAsync);
-        routes.MapGet("/info", InfoAsync);
-        routes.MapGet("/version", VersionAsync);
+        routes.MapMethods("/_ping", [HttpMethods.Get, HttpMethods.Head], PingAsync).Requires(Verb.Read, "api");
+        routes.MapGet("/info", InfoAsync).Requires(Verb.Read, "info");
+        routes.MapGet("/version", VersionAsync).Requires(Verb.Read, "info");
     }
 
     private async Task PingAsync(HttpContext http)

@@ -5,6 +5,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Logs;
 
@@ -17,7 +18,8 @@ internal sealed class LogEndpoints(ApiContext context)
         Answer("/swarmnet/v1/stacks/{id}/logs", StackAsync);
 
         void Answer(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> answer) => routes.MapGet(
-            path, http => context.WhileManagerAsync(http, (manager, ct) => answer(http, manager, ct)));
+            path, http => context.WhileManagerAsync(http, (manager, ct) => answer(http, manager, ct)))
+            .Requires(Verb.Read, "log");
     }
 
     private static Task ServiceAsync(HttpContext http, ManagerContext manager, CancellationToken ct)

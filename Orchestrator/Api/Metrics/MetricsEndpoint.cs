@@ -2,13 +2,15 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Metrics;
 
 /// <summary>What this node counts, for Prometheus. Answers whatever the managers do.</summary>
 internal sealed class MetricsEndpoint(ApiContext context)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", WriteAsync);
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", WriteAsync)
+        .Requires(Verb.Read, "metric");
 
     private async Task WriteAsync(HttpContext http)
     {

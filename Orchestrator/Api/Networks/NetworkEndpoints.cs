@@ -6,6 +6,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Networks;
 
@@ -14,13 +15,15 @@ internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/networks", ListAsync);
-        routes.MapGet("/networks/{id}", InspectAsync);
-        routes.MapPost("/networks/create", CreateAsync);
-        routes.MapPost("/networks/prune", PruneAsync);
-        routes.MapDelete("/networks/{id}", RemoveAsync);
-        routes.MapPost("/networks/{id}/connect", http => throw NoContainers(http, "connect"));
-        routes.MapPost("/networks/{id}/disconnect", http => throw NoContainers(http, "disconnect"));
+        routes.MapGet("/networks", ListAsync).Requires(Verb.Read, "network");
+        routes.MapGet("/networks/{id}", InspectAsync).Requires(Verb.Read, "network");
+        routes.MapPost("/networks/create", CreateAsync).Requires(Verb.Create, "network");
+        routes.MapPost("/networks/prune", PruneAsync).Requires(Verb.Prune, "network");
+        routes.MapDelete("/networks/{id}", RemoveAsync).Requires(Verb.Delete, "network");
+        routes.MapPost("/networks/{id}/connect", http => throw NoContainers(http, "connect"))
+            .Requires(Verb.Update, "network");
+        routes.MapPost("/networks/{id}/disconnect", http => throw NoContainers(http, "disconnect"))
+            .Requires(Verb.Update, "network");
     }
 
     /// <summary>Those of the cluster are known to managers.</summary>

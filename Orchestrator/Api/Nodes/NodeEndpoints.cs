@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Nodes;
@@ -14,10 +15,10 @@ internal sealed class NodeEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/nodes", ListAsync);
-        routes.MapGet("/nodes/{id}", InspectAsync);
-        routes.MapPost("/nodes/{id}/update", UpdateAsync);
-        routes.MapDelete("/nodes/{id}", RemoveAsync);
+        routes.MapGet("/nodes", ListAsync).Requires(Verb.Read, "node");
+        routes.MapGet("/nodes/{id}", InspectAsync).Requires(Verb.Read, "node");
+        routes.MapPost("/nodes/{id}/update", UpdateAsync).Requires(Verb.Update, "node");
+        routes.MapDelete("/nodes/{id}", RemoveAsync).Requires(Verb.Delete, "node");
     }
 
     private Task ListAsync(HttpContext http)

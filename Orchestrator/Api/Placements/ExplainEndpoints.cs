@@ -8,6 +8,7 @@ using Orchestrator.Api.Services;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Orchestration;
 using Orchestrator.Scheduling.Explaining;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Placements;
@@ -17,10 +18,10 @@ internal sealed class ExplainEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/swarmnet/v1/explain/services/{id}", ExplainServiceAsync);
-        routes.MapGet("/swarmnet/v1/explain/tasks/{id}", ExplainTaskAsync);
-        routes.MapGet("/swarmnet/v1/explain/nodes/{id}", ExplainNodeAsync);
-        routes.MapPost("/swarmnet/v1/explain/services", PlanServiceAsync).OnlyReads();
+        routes.MapGet("/swarmnet/v1/explain/services/{id}", ExplainServiceAsync).Requires(Verb.Read, "service");
+        routes.MapGet("/swarmnet/v1/explain/tasks/{id}", ExplainTaskAsync).Requires(Verb.Read, "task");
+        routes.MapGet("/swarmnet/v1/explain/nodes/{id}", ExplainNodeAsync).Requires(Verb.Read, "node");
+        routes.MapPost("/swarmnet/v1/explain/services", PlanServiceAsync).OnlyReads().Requires(Verb.Plan, "service");
     }
 
     private StateSnapshot State => context.RequireManager().Store.Current;

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Placements;
 
@@ -14,7 +15,8 @@ internal sealed class RebalanceEndpoints(ApiContext context)
     /// <summary>They are written in one step.</summary>
     private const int MostMoves = 1000;
 
-    public void Map(IEndpointRouteBuilder routes) => routes.MapPost("/swarmnet/v1/rebalance", RebalanceAsync);
+    public void Map(IEndpointRouteBuilder routes) => routes.MapPost("/swarmnet/v1/rebalance", RebalanceAsync)
+        .Requires(Verb.Update, "placement");
 
     private async Task RebalanceAsync(HttpContext http)
     {

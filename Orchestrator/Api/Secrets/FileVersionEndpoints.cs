@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Secrets;
 
@@ -13,9 +14,9 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
     public void Map(IEndpointRouteBuilder routes)
     {
         var path = $"/{kind.Name}s/{{id}}";
-        routes.MapGet($"{path}/versions", ListAsync);
-        routes.MapPost($"{path}/versions", AddAsync);
-        routes.MapPost($"{path}/rollback", RollBackAsync);
+        routes.MapGet($"{path}/versions", ListAsync).Requires(Verb.Read, kind.Name);
+        routes.MapPost($"{path}/versions", AddAsync).Requires(Verb.Update, kind.Name);
+        routes.MapPost($"{path}/rollback", RollBackAsync).Requires(Verb.Rollback, kind.Name);
     }
 
     private Task ListAsync(HttpContext http)

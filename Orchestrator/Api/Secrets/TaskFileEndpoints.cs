@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Secrets;
 
@@ -13,11 +14,11 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
     public void Map(IEndpointRouteBuilder routes)
     {
         var path = $"/{kind.Name}s";
-        routes.MapGet(path, ListAsync);
-        routes.MapPost($"{path}/create", CreateAsync);
-        routes.MapGet($"{path}/{{id}}", InspectAsync);
-        routes.MapPost($"{path}/{{id}}/update", UpdateAsync);
-        routes.MapDelete($"{path}/{{id}}", RemoveAsync);
+        routes.MapGet(path, ListAsync).Requires(Verb.Read, kind.Name);
+        routes.MapPost($"{path}/create", CreateAsync).Requires(Verb.Create, kind.Name);
+        routes.MapGet($"{path}/{{id}}", InspectAsync).Requires(Verb.Read, kind.Name);
+        routes.MapPost($"{path}/{{id}}/update", UpdateAsync).Requires(Verb.Update, kind.Name);
+        routes.MapDelete($"{path}/{{id}}", RemoveAsync).Requires(Verb.Delete, kind.Name);
     }
 
     private Task ListAsync(HttpContext http)

@@ -5,6 +5,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Services.Specs;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Services;
 
@@ -15,13 +16,15 @@ internal sealed class RevisionEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet($"{Service}/revisions", ListAsync);
-        routes.MapPost($"{Service}/changes", PlanAsync).OnlyReads();
-        routes.MapPost($"{Service}/rollback", RollBackAsync);
+        routes.MapGet($"{Service}/revisions", ListAsync).Requires(Verb.Read, "service");
+        routes.MapPost($"{Service}/changes", PlanAsync).OnlyReads().Requires(Verb.Plan, "service");
+        routes.MapPost($"{Service}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
         routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
-            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http));
+            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http))
+            .Requires(Verb.Update, "service");
         routes.MapPost($"{Service}/abort", http => ServiceWrites.AbortAsync(
-            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http));
+            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http))
+            .Requires(Verb.Update, "service");
     }
 
     private Task ListAsync(HttpContext http)

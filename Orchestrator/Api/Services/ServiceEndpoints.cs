@@ -7,6 +7,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Services;
 
@@ -14,11 +15,11 @@ internal sealed class ServiceEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/services", ListAsync);
-        routes.MapPost("/services/create", CreateAsync);
-        routes.MapGet("/services/{id}", InspectAsync);
-        routes.MapPost("/services/{id}/update", UpdateAsync);
-        routes.MapDelete("/services/{id}", RemoveAsync);
+        routes.MapGet("/services", ListAsync).Requires(Verb.Read, "service");
+        routes.MapPost("/services/create", CreateAsync).Requires(Verb.Create, "service");
+        routes.MapGet("/services/{id}", InspectAsync).Requires(Verb.Read, "service");
+        routes.MapPost("/services/{id}/update", UpdateAsync).Requires(Verb.Update, "service");
+        routes.MapDelete("/services/{id}", RemoveAsync).Requires(Verb.Delete, "service");
     }
 
     private Task ListAsync(HttpContext http)

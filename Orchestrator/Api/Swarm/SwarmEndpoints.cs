@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Swarm;
 
@@ -11,14 +12,14 @@ internal sealed class SwarmEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/swarm", InspectAsync);
-        routes.MapPost("/swarm/update", UpdateAsync);
-        routes.MapGet("/swarm/unlockkey", UnlockKeyAsync);
+        routes.MapGet("/swarm", InspectAsync).Requires(Verb.Read, "join-token");
+        routes.MapPost("/swarm/update", UpdateAsync).Requires(Verb.Update, "cluster");
+        routes.MapGet("/swarm/unlockkey", UnlockKeyAsync).Requires(Verb.Read, "encryption-key");
         // What is about this host alone works without the other managers.
-        routes.MapPost("/swarm/init", InitAsync).AnswersAlways();
-        routes.MapPost("/swarm/join", JoinAsync).AnswersAlways();
-        routes.MapPost("/swarm/leave", LeaveAsync).AnswersAlways();
-        routes.MapPost("/swarm/unlock", UnlockAsync).AnswersAlways();
+        routes.MapPost("/swarm/init", InitAsync).AnswersAlways().Requires(Verb.Create, "cluster");
+        routes.MapPost("/swarm/join", JoinAsync).AnswersAlways().Requires(Verb.Create, "membership");
+        routes.MapPost("/swarm/leave", LeaveAsync).AnswersAlways().Requires(Verb.Delete, "membership");
+        routes.MapPost("/swarm/unlock", UnlockAsync).AnswersAlways().Requires(Verb.Update, "encryption-key");
     }
 
     private Task InspectAsync(HttpContext http)

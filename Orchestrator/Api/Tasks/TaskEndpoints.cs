@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Tasks;
 
@@ -11,8 +12,8 @@ internal sealed class TaskEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/tasks", ListAsync);
-        routes.MapGet("/tasks/{id}", InspectAsync);
+        routes.MapGet("/tasks", ListAsync).Requires(Verb.Read, "task");
+        routes.MapGet("/tasks/{id}", InspectAsync).Requires(Verb.Read, "task");
     }
 
     private Task ListAsync(HttpContext http)

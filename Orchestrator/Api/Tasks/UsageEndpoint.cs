@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Api.Tasks;
@@ -15,7 +16,8 @@ internal sealed class UsageEndpoint(ApiContext context)
     /// </summary>
     private static readonly LogOptions Question = new() { Use = true, Tail = 0 };
 
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/swarmnet/v1/usage", AnswerAsync);
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/swarmnet/v1/usage", AnswerAsync)
+        .Requires(Verb.Read, "usage");
 
     private async Task AnswerAsync(HttpContext http)
     {

@@ -6,6 +6,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Tokens;
@@ -21,9 +22,9 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet(Path, ListAsync);
-        routes.MapPost(Path, CreateAsync);
-        routes.MapDelete($"{Path}/{{id}}", RemoveAsync);
+        routes.MapGet(Path, ListAsync).Requires(Verb.Read, "web-ui-token");
+        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "web-ui-token");
+        routes.MapDelete($"{Path}/{{id}}", RemoveAsync).Requires(Verb.Delete, "web-ui-token");
     }
 
     private Task ListAsync(HttpContext http)

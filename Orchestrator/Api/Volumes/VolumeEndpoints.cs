@@ -5,6 +5,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes;
@@ -14,11 +15,12 @@ internal sealed class VolumeEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/swarmnet/v1/volumes", ListAsync);
-        routes.MapGet("/swarmnet/v1/volumes/{name}", InspectAsync);
+        routes.MapGet("/swarmnet/v1/volumes", ListAsync).Requires(Verb.Read, "volume");
+        routes.MapGet("/swarmnet/v1/volumes/{name}", InspectAsync).Requires(Verb.Read, "volume");
         routes.MapDelete("/swarmnet/v1/volumes/{name}",
-            http => WriteAsync(http, (writes, node) => writes.Remove(node, http.Flag("stale"))));
-        routes.MapPost("/swarmnet/v1/volumes/{name}/reset", ResetAsync);
+            http => WriteAsync(http, (writes, node) => writes.Remove(node, http.Flag("stale"))))
+            .Requires(Verb.Delete, "volume");
+        routes.MapPost("/swarmnet/v1/volumes/{name}/reset", ResetAsync).Requires(Verb.Update, "volume");
     }
 
     private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Webhooks;
 
@@ -12,9 +13,9 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/service-hooks", ListAsync);
-        routes.MapPost("/service-hooks/create", CreateAsync);
-        routes.MapDelete("/service-hooks/{id}", RemoveAsync);
+        routes.MapGet("/service-hooks", ListAsync).Requires(Verb.Read, "deploy-webhook");
+        routes.MapPost("/service-hooks/create", CreateAsync).Requires(Verb.Create, "deploy-webhook");
+        routes.MapDelete("/service-hooks/{id}", RemoveAsync).Requires(Verb.Delete, "deploy-webhook");
     }
 
     /// <summary>Of all services, or of the one that is named.</summary>

@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
@@ -8,7 +11,7 @@ using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
-using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Webhooks;
 
@@ -21,23 +24,23 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>
     public const int MostOfBody = 256 * 1024;
 
-    private const string Folder = "/hooks/";
-
     /// <summary>Of one hook: a burst, then one in so many seconds.</summary>
     private const int Burst = 10;
     private const int SecondsForOne = 6;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
-
     private readonly ConcurrentDictionary<HookId, TokenBucket> _rates = new();
 
-    public static string PathOf(string secret) => Folder + secret;
+    public static string PathOf(string secret) => WebhookAuthenticator.Prefix + secret;
 
-    public async Task AnswerAsync(HttpContext http)
+    public void Map(IEndpointRouteBuilder routes) =>
+        routes.MapPost(PathOf("{secret}"), UpdateAsync).Requires(Verb.Update, "service-image");
+
+    /// <summary>Replaces <see cref="RequestGate"/>, which logs and traces paths.</summary>
+    public async Task HandleErrorsAsync(HttpContext http, RequestDelegate next)
     {
         try
         {
-            await UpdateAsync(http);
+            await next(http);
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
         {
@@ -56,19 +59,12 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var path = http.Request.Path.Value ?? "";
-        // First: strangers cost the managers nothing, and do not learn how they are.
-        if (!HttpMethods.IsPost(http.Request.Method) || !path.StartsWith(Folder, StringComparison.Ordinal)
-            || AccessToken.TryParse(path[Folder.Length..]) is not { } secret)
-            throw NothingHere();
         var manager = context.RequireManager();
-        if (!await manager.Proposer.TryReadBarrierAsync(Patience, manager.Time, http.RequestAborted))
-            throw ApiException.Unavailable("the managers have no leader just now: try again");
-        var hook = DeployWebhookWrites.Find(manager.Store.Current, secret) ?? throw NothingHere();
+        var hook = http.Features.GetRequiredFeature<ServiceHook>();
         // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
         if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
         {
-            var spec = (manager.Store.Current.Service(hook.ServiceId) ?? throw NothingHere()).Spec;
+            var spec = (manager.Store.Current.Service(hook.ServiceId) ?? throw NotFound()).Spec;
             await Respond.JsonAsync(http, new ServiceHookAnswerDto
             {
                 Service = spec.Name, Image = spec.Template.Container.Image,
@@ -108,7 +104,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         : throw ApiException.Bad($"{name} is empty: is a variable not set? Without {name}= at all, the service gets "
             + "what its own tag means now");
 
-    private static ApiException NothingHere() => ApiException.Missing("page not found");
+    public static ApiException NotFound() => ApiException.Missing("page not found");
 
     [LoggerMessage(Level = LogLevel.Information,
         Message = "hook {Hook} was called: service {Service} has image {Image} (changed: {Changed})")]

@@ -6,6 +6,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Webhooks;
 
@@ -14,12 +15,12 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/hooks", ListAsync);
-        routes.MapPost("/hooks/create", CreateAsync);
-        routes.MapGet("/hooks/{id}", InspectAsync);
-        routes.MapGet("/hooks/{id}/deliveries", DeliveriesAsync);
-        routes.MapPost("/hooks/{id}/redeliver", RedeliverAsync);
-        routes.MapDelete("/hooks/{id}", RemoveAsync);
+        routes.MapGet("/hooks", ListAsync).Requires(Verb.Read, "event-webhook");
+        routes.MapPost("/hooks/create", CreateAsync).Requires(Verb.Create, "event-webhook");
+        routes.MapGet("/hooks/{id}", InspectAsync).Requires(Verb.Read, "event-webhook");
+        routes.MapGet("/hooks/{id}/deliveries", DeliveriesAsync).Requires(Verb.Read, "event-webhook");
+        routes.MapPost("/hooks/{id}/redeliver", RedeliverAsync).Requires(Verb.Update, "event-webhook");
+        routes.MapDelete("/hooks/{id}", RemoveAsync).Requires(Verb.Delete, "event-webhook");
     }
 
     private Task ListAsync(HttpContext http)

@@ -14,6 +14,9 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
     private const string Unix = "unix://";
     private const string Tcp = "tcp://";
 
+    /// <summary>Wraps the handler of every connection to this address, for example to add a credential.</summary>
+    public Func<HttpMessageHandler, HttpMessageHandler> Decorate { get; init; } = handler => handler;
+
     public override string ToString() => SocketPath is null ? Tcp + Authority : Unix + SocketPath;
 
     /// <exception cref="FormatException">not an address</exception>

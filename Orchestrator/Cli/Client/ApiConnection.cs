@@ -19,7 +19,7 @@ internal static class ApiConnection
         };
         if (address.SocketPath is { } path)
             handler.ConnectCallback = (_, _) => new(Connect(path));
-        return new HttpMessageInvoker(handler);
+        return new HttpMessageInvoker(address.Decorate(handler));
     }
 
     private static NetworkStream Connect(string path)

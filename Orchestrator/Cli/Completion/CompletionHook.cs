@@ -36,7 +36,7 @@ internal static class CompletionHook
     {
         var address = GlobalOptions.Read(run.Arguments).Host is null
             ? run.Address
-            : GlobalOptions.Read(run.Arguments).Address(run.Context.Variable);
+            : GlobalOptions.Read(run.Arguments).Address(run.Context);
         using var api = new ApiClient(address, run.Context.Clock) { Timeout = Patience };
         if (kind == ArgumentKind.Network)
             return (await api.GetAsync("/networks", wire => wire.IReadOnlyListNetworkDto, ct))

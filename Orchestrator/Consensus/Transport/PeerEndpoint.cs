@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Consensus.Transport;
@@ -15,7 +16,8 @@ internal static partial class PeerEndpoint
     /// <param name="routes">of the cluster's port only</param>
     /// <param name="receiver">null while this host takes no part in the managers' group</param>
     public static void Map(IEndpointRouteBuilder routes, Func<PeerReceiver?> receiver, ILogger logger) =>
-        routes.MapPost(PeerHello.Path, context => ServeAsync(context, receiver(), logger));
+        routes.MapPost(PeerHello.Path, context => ServeAsync(context, receiver(), logger))
+            .Requires(Verb.Create, "raft-stream");
 
     private static async Task ServeAsync(HttpContext context, PeerReceiver? receiver, ILogger logger)
     {
@@ -26,7 +28,7 @@ internal static partial class PeerEndpoint
             var hello = await ReadHelloAsync(context);
             if (receiver is null)
                 throw new PeerRefusedException(503, "this manager is not ready yet");
-            var peer = receiver.Check(hello, PeerIdentity.Of(context.Connection.ClientCertificate));
+            var peer = receiver.Check(hello, ClusterCall.PeerOf(context));
             await context.Response.StartAsync(ct);
             await context.Response.Body.FlushAsync(ct);
             await receiver.ReadAsync(context.Request.Body, hello, peer, ct);

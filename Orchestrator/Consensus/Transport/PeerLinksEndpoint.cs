@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Consensus.Transport;
@@ -15,11 +16,8 @@ internal static class PeerLinksEndpoint
     public static void Map(
         IEndpointRouteBuilder routes, Func<MemberStatus?> status, Func<PeerIdentity, bool> isManager,
         TimeProvider time) =>
-        routes.MapGet(PeerLinks.Path, context =>
-        {
-            var peer = PeerIdentity.Of(context.Connection.ClientCertificate);
-            return AnswerAsync(context, peer is { IsManager: true } && isManager(peer), status(), time);
-        });
+        routes.MapGet(PeerLinks.Path, http => AnswerAsync(http, isManager(ClusterCall.PeerOf(http)), status(), time))
+            .Requires(Verb.Read, "raft-link");
 
     private static async Task AnswerAsync(HttpContext context, bool mayAsk, MemberStatus? status, TimeProvider time)
     {

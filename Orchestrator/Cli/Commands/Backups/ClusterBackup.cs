@@ -30,7 +30,7 @@ internal static class ClusterBackup
         var path = run.Arguments[0];
         if (path != "-")
         {
-            using var file = OutputFile.Create(path, run.IsOn("--force"));
+            using var file = run.Context.CreateFile(path, run.IsOn("--force"));
             await WriteAsync(run, file.Stream, ct);
             file.Publish();
             run.Error.WriteLine($"The cluster's state is in {path}. Keep the passphrase: nobody can read it without.");

@@ -47,7 +47,7 @@ internal static class ClusterRestoreCommand
             return run.Context.OpenInput();
         try
         {
-            return File.OpenRead(path);
+            return run.Context.OpenFile(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -8,13 +8,13 @@ internal static class BindFolders
 {
     public static async Task CreateAsync(Invocation run, ImmutableArray<string> folders, CancellationToken ct)
     {
-        var missing = folders.RemoveAll(Path.Exists);
+        var missing = folders.RemoveAll(folder => run.Context.PathExists(folder));
         if (missing.IsEmpty || !await RunsTasksAsync(run, ct))
             return;
         foreach (var folder in missing)
             try
             {
-                Directory.CreateDirectory(folder);
+                run.Context.CreateFolder(folder);
                 run.Error.WriteLine($"Created folder {folder} on this host");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)

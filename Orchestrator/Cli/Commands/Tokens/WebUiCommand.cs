@@ -74,7 +74,7 @@ internal static class WebUiCommand
                 $"\nThe browser will warn of a certificate that it does not know. SHA-256:\n{fingerprint}");
         if (IsFarAway(run, address) is { } port)
             run.Error.WriteLine($"\nThe page is served on this host only. From yours, first run:\n"
-                + $"    ssh -L {port}:127.0.0.1:{port} {Environment.UserName}@{Environment.MachineName}");
+                + $"    ssh -L {port}:127.0.0.1:{port} {run.Context.SshDestination()}");
     }
 
     /// <summary>The API takes 0 for the usual time.</summary>

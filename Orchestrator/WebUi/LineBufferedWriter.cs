@@ -2,8 +2,8 @@ using System.Text;
 
 namespace Orchestrator.WebUi;
 
-/// <summary>Hands on what is written, a line or what was flushed at a time. From any thread.</summary>
-internal sealed class ChunkWriter(Action<string> hand) : TextWriter
+/// <summary>Emits the buffered text after each line break or flush. Thread-safe.</summary>
+internal sealed class LineBufferedWriter(Action<string> emit) : TextWriter
 {
     private readonly StringBuilder _text = new();
     private readonly Lock _gate = new();
@@ -22,21 +22,21 @@ internal sealed class ChunkWriter(Action<string> hand) : TextWriter
         {
             _text.Append(buffer);
             if (buffer.Contains('\n'))
-                Hand();
+                Emit();
         }
     }
 
     public override void Flush()
     {
         lock (_gate)
-            Hand();
+            Emit();
     }
 
-    private void Hand()
+    private void Emit()
     {
         if (_text.Length == 0)
             return;
-        hand(_text.ToString());
+        emit(_text.ToString());
         _text.Clear();
     }
 }

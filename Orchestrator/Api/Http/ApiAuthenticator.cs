@@ -1,0 +1,39 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Tokens;
+using Orchestrator.Security.Access;
+
+namespace Orchestrator.Api.Http;
+
+/// <summary>
+/// Authenticates callers of the API socket and loopback TCP. Being able to connect makes a caller an administrator.
+/// A command of the web UI sends its token to get fewer permissions.
+/// </summary>
+internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
+{
+    /// <summary>Not <c>Authorization</c>, which a proxy in front of the API may use for its own credentials.</summary>
+    public const string TokenHeader = "X-Swarmnet-Web-Ui-Token";
+
+    /// <summary>Distinguishes a missing permission from a handler's own 403, such as a registry's.</summary>
+    public const string DeniedHeader = "X-Swarmnet-Denied";
+
+    private static readonly Caller Local = new("local administrator", AccessRole.Admin);
+
+    public ValueTask<Caller> AuthenticateAsync(HttpContext http)
+    {
+        if (!http.Request.Headers.TryGetValue(TokenHeader, out var text))
+            return new(Local);
+        return new(WebUiTokens.Verify(context, text.ToString()) is { } token
+            ? WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiCommand)
+            : Caller.Anonymous);
+    }
+
+    public Task DenyAsync(HttpContext http, Caller caller)
+    {
+        if (caller == Caller.Anonymous)
+            return WebUiTokens.RejectAsync(http, context);
+        http.Response.Headers[DeniedHeader] = "true";
+        return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, http.RequiredPermission() is { } permission
+            ? $"{caller.Name} lacks the permission \"{permission}\""
+            : "this route declares no permission");
+    }
+}

@@ -1,0 +1,31 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Primitives;
+using Orchestrator.Security;
+using Orchestrator.Security.Access;
+
+namespace Orchestrator.Api.Webhooks;
+
+/// <summary>Authenticates a deploy webhook by the secret in its path. A denial looks like an unknown path.</summary>
+internal sealed class WebhookAuthenticator(ApiContext context) : IAuthenticator
+{
+    public const string Prefix = "/hooks/";
+
+    private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(5);
+
+    public async ValueTask<Caller> AuthenticateAsync(HttpContext http)
+    {
+        var path = http.Request.Path.Value ?? "";
+        // Checked first, so that a malformed request neither loads the managers nor reveals their state.
+        if (!HttpMethods.IsPost(http.Request.Method) || !path.StartsWith(Prefix, StringComparison.Ordinal)
+            || AccessToken.TryParse(path[Prefix.Length..]) is not { } secret)
+            throw DeployWebhookHandler.NotFound();
+        var manager = context.RequireManager();
+        if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, http.RequestAborted))
+            throw ApiException.Unavailable("the managers have no leader just now: try again");
+        var hook = DeployWebhookWrites.Find(manager.Store.Current, secret) ?? throw DeployWebhookHandler.NotFound();
+        http.Features.Set(hook);
+        return new Caller($"deploy webhook {hook.Id}", AccessRole.DeployWebhook);
+    }
+
+    public Task DenyAsync(HttpContext http, Caller caller) => throw DeployWebhookHandler.NotFound();
+}

@@ -1,0 +1,58 @@
+namespace Orchestrator.Security.Access;
+
+/// <summary>A set of permissions. A new kind is open only to <see cref="Admin"/> until it is granted here.</summary>
+internal sealed class AccessRole
+{
+    private readonly HashSet<Permission> _grants;
+
+    private AccessRole(params IEnumerable<Permission>[] grants) => _grants = [.. grants.SelectMany(grant => grant)];
+
+    /// <summary>Has every permission.</summary>
+    public static AccessRole Admin { get; } = new();
+
+    /// <summary>What a caller needs before presenting a credential.</summary>
+    public static AccessRole Anonymous { get; } = new(Grant(Verb.Read, "ca-certificate", "sign-in"));
+
+    public static AccessRole MetricsScraper { get; } = new(Grant(Verb.Read, "metric"));
+
+    public static AccessRole DeployWebhook { get; } = new(Grant(Verb.Update, "service-image"));
+
+    public static AccessRole WebUiCookie { get; } = new(Grant(Verb.Read, "web-ui-file"));
+
+    /// <summary>A read-only web UI token.</summary>
+    public static AccessRole WebUiViewer { get; } = new(Grant(
+        Verb.Read, "config", "diagnosis", "event", "info", "log", "log-level", "network", "node", "overview", "secret",
+        "service", "task", "usage", "volume", "web-ui-session", "web-ui-token"));
+
+    /// <summary>A writable web UI token in the browser, which makes changes only through commands.</summary>
+    public static AccessRole WebUiEditor { get; } = new(WebUiViewer._grants, Grant(Verb.Create, "command"));
+
+    /// <summary>A command that runs for a writable web UI token.</summary>
+    public static AccessRole WebUiCommand { get; } = new(
+        WebUiViewer._grants,
+        Grant(Verb.Read, "image"),
+        Grant(Verb.Create, "config", "network", "secret", "service"),
+        Grant(Verb.Update, "config", "node", "secret", "service"),
+        Grant(Verb.Delete, "config", "network", "node", "secret", "service"),
+        Grant(Verb.Plan, "service"),
+        Grant(Verb.Rollback, "service"));
+
+    public static AccessRole JoiningNode { get; } = new(Grant(Verb.Create, "node"));
+
+    public static AccessRole Worker { get; } = new(
+        Grant(Verb.Read, "ca-certificate", "leader"),
+        Grant(Verb.Create, "agent-session", "attachment", "log", "node-certificate"),
+        // A demoted manager must learn that it was removed. GroupAdmission admits only managers.
+        Grant(Verb.Create, "raft-member"),
+        Grant(Verb.Delete, "attachment", "membership"));
+
+    public static AccessRole Manager { get; } = new(
+        Worker._grants,
+        Grant(Verb.Read, "log", "raft-link", "raft-member"),
+        Grant(Verb.Create, "raft-stream"));
+
+    public bool Allows(Permission permission) => this == Admin || _grants.Contains(permission);
+
+    private static IEnumerable<Permission> Grant(Verb verb, params string[] kinds) =>
+        kinds.Select(kind => new Permission(verb, kind));
+}

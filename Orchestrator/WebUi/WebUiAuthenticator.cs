@@ -1,0 +1,51 @@
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Api;
+using Orchestrator.Api.Http;
+using Orchestrator.Api.Tokens;
+using Orchestrator.Security.Access;
+
+namespace Orchestrator.WebUi;
+
+/// <summary>
+/// Authenticates browsers, including those on this host. Data needs the bearer token, which another site cannot make a
+/// browser send. Static files need <see cref="FileCookie"/> instead.
+/// </summary>
+internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : IAuthenticator
+{
+    private const string Scheme = "Bearer ";
+
+    /// <returns>empty when the request has none</returns>
+    public static string BearerToken(HttpContext http) =>
+        http.Request.Headers.Authorization.ToString() is var text && text.StartsWith(Scheme, StringComparison.Ordinal)
+            ? text[Scheme.Length..]
+            : "";
+
+    public ValueTask<Caller> AuthenticateAsync(HttpContext http) => new(http.RequiredPermission()?.Kind switch
+    {
+        null or FileEndpoints.PublicKind => Caller.Anonymous,
+        FileEndpoints.Kind => FromCookie(http),
+        _ => FromBearerToken(http),
+    });
+
+    public Task DenyAsync(HttpContext http, Caller caller) => http.RequiredPermission()?.Kind switch
+    {
+        FileEndpoints.Kind => files.ChallengeAsync(http),
+        not null when caller == Caller.Anonymous => WebUiTokens.RejectAsync(http, api),
+        CommandEndpoint.Kind =>
+            Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this token is for looking only"),
+        _ => Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "the page does not do this"),
+    };
+
+    private Caller FromCookie(HttpContext http) =>
+        FileCookie.Verify(http, api) is { } token
+            ? WebUiTokens.CallerOf(token, AccessRole.WebUiCookie)
+            : Caller.Anonymous;
+
+    private Caller FromBearerToken(HttpContext http)
+    {
+        if (WebUiTokens.Verify(api, BearerToken(http)) is not { } token)
+            return Caller.Anonymous;
+        http.Features.Set(token);
+        return WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiEditor);
+    }
+}
