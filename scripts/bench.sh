@@ -6,7 +6,7 @@
 #                                    page, raft, scheduler, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
-# micro: every other test of the category Benchmark. These measure single components, and print text to stderr.
+# micro: single components (API, Raft node and core, serializer). The results are text on stderr.
 #
 # scheduler: in memory, without daemons, but for raft_placements_per_s: three managers, two of them processes of their
 # own, and a session of each of 1000 simulated agents; it wants an idle machine. The largest cluster runs in a process
@@ -74,8 +74,9 @@ measure() {
 for name in "${names[@]}"; do
   case $name in
     micro)
-      read -ra named <<<"${fixtures[*]}"
-      run_tests "$(printf '&FullyQualifiedName!~Benchmarks.%s' "${named[@]}")"
+      # By name: NUnit skips explicit tests under a negated filter.
+      filter=$(printf '|FullyQualifiedName~.%s.' ApiBenchmarks RaftNodeBenchmark CoreSpeed SpeedTests)
+      run_tests "&(${filter:1})"
       cat "$log" >&2
       grep -q '^ *Passed ' "$log" || { echo "bench.sh: micro ran no benchmark" >&2; exit 1; }
       continue ;;
@@ -91,6 +92,7 @@ for name in "${names[@]}"; do
   # Managers and thousands of nodes share this machine: none is to be taken for lost because it has to wait for a processor.
   # OpenSSL's own choice of curves, since a host's may cost ten times as much for each session.
   case $name in page | fleet) export SWARMNET_RAFT_ELECTION=5s OPENSSL_CONF=/dev/null ;; esac
+  [[ $name != raft || -z ${SWARMNET_BENCH_SMOKE:-} ]] || export SWARMNET_RAFT_ELECTION=5s
   for fixture in ${fixtures[$name]}; do
     if [ "$fixture" = LargestSchedulerBenchmark ]; then
       DOTNET_GCHeapHardLimit=0xE0000000 measure "$fixture"
