@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Orchestrator.Api.Contracts;
 
@@ -30,7 +31,7 @@ public sealed class ContractTests
     [TestCaseSource(nameof(Contracts))]
     public void An_empty_object_gives_the_defaults(Type contract)
     {
-        var read = JsonSerializer.Deserialize("{}", contract, WireJson.Default);
+        var read = JsonSerializer.Deserialize("{}", TypeInfo(contract));
         Assert.That(Json(read, contract), Is.EqualTo(Json(Activator.CreateInstance(contract), contract)));
     }
 
@@ -38,10 +39,10 @@ public sealed class ContractTests
     public void Null_is_taken_for_every_member_of_a_request(Type contract)
     {
         var all = new JsonObject();
-        foreach (var member in WireJson.Default.GetTypeInfo(contract)!.Properties)
+        foreach (var member in TypeInfo(contract).Properties)
             all[member.Name] = null;
         Assert.That(all, Is.Not.Empty);
-        Assert.That(() => JsonSerializer.Deserialize(all.ToJsonString(), contract, WireJson.Default), Throws.Nothing);
+        Assert.That(() => JsonSerializer.Deserialize(all.ToJsonString(), TypeInfo(contract)), Throws.Nothing);
     }
 
     [Test]
@@ -69,10 +70,24 @@ public sealed class ContractTests
         Assert.That(json, Is.EqualTo("""{"Labels":null,"TaskTemplate":{"ForceUpdate":0},"Mode":{}}"""));
     }
 
-    private static string Json(object? value, Type contract)
+    [Test]
+    public void A_context_of_one_resource_has_the_shared_settings()
     {
-        JsonTypeInfo type = WireJson.Default.GetTypeInfo(contract)
-            ?? throw new AssertionException($"{contract.Name} is not in {nameof(WireJson)}");
-        return JsonSerializer.Serialize(value, type);
+        var volume = JsonSerializer.Deserialize("""{"NAME":"a"}""", VolumeJson.Wire.ClusterVolumeDto)!;
+        Assert.That(volume.Name, Is.EqualTo("a"));
+        Assert.That(Contexts.Select(context => context.Options.Converters), Has.All.EqualTo(WireJson.Default.Options.Converters));
     }
+
+    private static JsonSerializerContext[] Contexts { get; } =
+    [
+        WireJson.Default,
+        .. typeof(WireJson).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(JsonSerializerContext)))
+            .Select(type => type.GetProperty(nameof(VolumeJson.Wire))?.GetValue(null)).OfType<JsonSerializerContext>(),
+    ];
+
+    private static JsonTypeInfo TypeInfo(Type contract) =>
+        Contexts.Select(context => context.GetTypeInfo(contract)).FirstOrDefault(type => type is not null)
+        ?? throw new AssertionException($"{contract.Name} is in no JSON context");
+
+    private static string Json(object? value, Type contract) => JsonSerializer.Serialize(value, TypeInfo(contract));
 }

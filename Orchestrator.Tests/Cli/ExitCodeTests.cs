@@ -31,6 +31,22 @@ public sealed class ExitCodeTests
         Assert.That(outcome.ExitCode, Is.EqualTo(exitCode));
     }
 
+    [TestCase(500, "version_conflict", "reworded", 4, "run the command again")]
+    [TestCase(400, "in_use", "reworded", 4, "")]
+    [TestCase(403, "predefined_network", "reworded", 1, "")]
+    [TestCase(500, "no_leader", "reworded", 5, "majority of the managers")]
+    [TestCase(503, "not_in_cluster", "no worker", 5, "Start a cluster with")]
+    [TestCase(400, "invalid_request", "invalid label: in use by", 1, "")]
+    [TestCase(409, "code_of_a_newer_server", "does not have a leader", 4, "")]
+    public async Task The_error_code_decides_whatever_the_message_says(int status, string code, string message, int exitCode, string hint)
+    {
+        await using var daemon = (await FakeDaemon.StartAsync())
+            .On("DELETE /services/x", $$"""{"message":"{{message}}","code":"{{code}}"}""", status);
+        var outcome = await CliRun.RunAsync(daemon, "service", "rm", "x");
+        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode));
+        Assert.That(outcome.Error, hint.Length > 0 ? Does.Contain(hint) : (NUnit.Framework.Constraints.Constraint)Does.EndWith($"at {daemon.Address}\n"));
+    }
+
     [Test]
     public async Task A_daemon_that_does_not_run_is_told_with_the_way_to_start_it()
     {

@@ -28,8 +28,7 @@ internal static class PublishedPorts
         var publishes = endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress);
         var onHosts = publishes ? HostPortsOf(state, wanted.Id) : [];
         foreach (var port in endpoint.Ports)
-            if (port is { Published: not 0, PublishedEnd: 0 }
-                && (problem = ConflictOf(state, wanted.Id, port, onHosts)) is not null)
+            if ((problem = ConflictOf(state, wanted.Id, port, onHosts)?.Message) is not null)
                 return false;
         var taken = new HashSet<PortKey>(onHosts.Keys);
         taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
@@ -45,6 +44,14 @@ internal static class PublishedPorts
             ports = ports.Add(port with { Published = number });
         }
         return true;
+    }
+
+    /// <summary>The first port of the service that is already taken.</summary>
+    public static PortConflict? FindConflict(StateSnapshot state, Service wanted)
+    {
+        var onHosts = HostPortsOf(state, wanted.Id);
+        return wanted.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, wanted.Id, port, onHosts))
+            .FirstOrDefault(conflict => conflict is not null);
     }
 
     /// <summary>What the service had for the same port before, else a free one; 0 when there is none.</summary>
@@ -72,20 +79,23 @@ internal static class PublishedPorts
         return 0;
     }
 
-    private static string? ConflictOf(
+    private static PortConflict? ConflictOf(
         StateSnapshot state, ServiceId service, PortConfig port, Dictionary<PortKey, Service> onHosts)
     {
+        if (port is not { Published: not 0, PublishedEnd: 0 })
+            return null;
         if (OwnerOf(state, port) is { } owner && owner.Id != service)
             return InUse(port, owner, "an ingress port");
         if (port.Mode != PublishMode.Ingress)
             return null;
         if (onHosts.TryGetValue(PortKey.Of(port), out var other))
             return InUse(port, other, "a host-published port");
-        return OwnUse(state, port) is { } use ? $"port '{port.Published}' is already in use {use}" : null;
+        return OwnUse(state, port) is { } use ? new(port, $"port '{port.Published}' is already in use {use}") : null;
     }
 
-    private static string InUse(PortConfig port, Service by, string how) =>
-        $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {how}";
+    private static PortConflict InUse(PortConfig port, Service by, string how) => new(
+        port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {how}",
+        by.Spec.Name);
 
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>
         state.Claims.TryGetValue(Claim.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
@@ -125,3 +135,6 @@ internal static class PublishedPorts
         public static PortKey Of(PortConfig port) => new(port.Protocol, port.Published);
     }
 }
+
+/// <param name="Owner">the name of the service that has the port; null if the cluster itself uses it</param>
+internal sealed record PortConflict(PortConfig Port, string Message, string? Owner = null);

@@ -44,38 +44,20 @@ internal sealed class CliCommand : Command
     public bool StopsAtFirstArgument { get; init; }
 
     /// <summary>What the arguments name, for completion.</summary>
-    public ArgumentKind Completes { get; init; }
+    public ArgumentKind? Completes { get; init; }
+
+    /// <summary>The fixed values of the argument, for completion.</summary>
+    public IReadOnlyList<string> Choices { get; init; } = [];
 
     /// <summary>The arguments are the names of one or more of these.</summary>
     public ArgumentKind Names
     {
         init
         {
-            var name = value.ToString().ToUpperInvariant();
+            var name = value.Word.ToUpperInvariant();
             (Completes, Usage, MinArguments, MaxArguments) = (value, $"{name} [{name}...]", 1, Unlimited);
         }
     }
 
     public const int Unlimited = int.MaxValue;
-}
-
-internal enum ArgumentKind
-{
-    None,
-    Service,
-    Node,
-    Network,
-    Secret,
-    Config,
-    Stack,
-    Hook,
-    Volume,
-    JoinRole,
-    Shell,
-}
-
-internal static class ArgumentWords
-{
-    /// <summary>As commands and the API have it: <c>secret</c>.</summary>
-    public static string Word(this ArgumentKind kind) => kind.ToString().ToLowerInvariant();
 }

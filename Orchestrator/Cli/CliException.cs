@@ -16,6 +16,12 @@ public sealed class CliException(int exitCode, string what, string? where = null
     /// <summary>What the daemon answered; null when it is not about an answer.</summary>
     public int? Status { get; init; }
 
+    /// <summary>The API error code; null unless this is an error response of the daemon.</summary>
+    public string? Code { get; init; }
+
+    /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>
+    public IReadOnlyList<string> ConflictsWith { get; init; } = [];
+
     public static CliException Usage(string what, string? where = null, string? fix = null) =>
         new(Cli.ExitCode.Usage, what, where, fix);
 

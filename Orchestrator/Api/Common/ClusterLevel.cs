@@ -1,3 +1,4 @@
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -11,12 +12,13 @@ internal static class ClusterLevel
     /// <param name="format">that the change needs, see <see cref="Formats"/></param>
     /// <param name="what">is refused, in the plural: <c>networks</c></param>
     /// <exception cref="ApiException">the managers do not write that format yet; says because of which one</exception>
-    public static void Require(ManagerContext manager, int format, string what)
+    public static void Require(
+        ManagerContext manager, int format, string what, string code = ErrorCodes.UpgradeRequired)
     {
         var state = manager.Store.Current;
         if (state.Level < format)
             throw ApiException.Unavailable(
-                $"{what} are not available yet: {WhyNot(manager.Group.Status, format, state)}");
+                $"{what} are not available yet: {WhyNot(manager.Group.Status, format, state)}", code);
     }
 
     /// <exception cref="ApiException">an older manager does not know the kind of a changed object</exception>

@@ -1,3 +1,4 @@
+using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Nodes;
 
 namespace Orchestrator.Api.Common;
@@ -30,17 +31,18 @@ internal static class NodeRefusals
     private const string Suppress = "Use `--force` to suppress this message.";
 
     /// <summary>A manager that cannot serve yet says why it cannot.</summary>
-    public static ApiException NotManager(LocalNodeStatus status) => ApiException.Unavailable(status.Role switch
+    public static ApiException NotManager(LocalNodeStatus status) => status.Role switch
     {
-        LocalNodeRole.Inactive => NotInSwarm,
-        LocalNodeRole.Worker => Worker,
-        LocalNodeRole.Manager => status.Error.Length > 0 ? status.Error : "This manager is starting: try again.",
-    });
+        LocalNodeRole.Inactive => ApiException.Unavailable(NotInSwarm, ErrorCodes.NotInCluster),
+        LocalNodeRole.Worker => ApiException.Unavailable(Worker, ErrorCodes.NotManager),
+        LocalNodeRole.Manager =>
+            ApiException.Unavailable(status.Error.Length > 0 ? status.Error : "This manager is starting: try again."),
+    };
 
     public static void RequireOutside(LocalNodeStatus status)
     {
         if (status.Role != LocalNodeRole.Inactive)
-            throw ApiException.Unavailable(AlreadyPart);
+            throw ApiException.Unavailable(AlreadyPart, ErrorCodes.AlreadyInCluster);
     }
 
     /// <summary>For a new cluster by force, which begins with what a manager has; it may be without a leader.</summary>
@@ -50,7 +52,8 @@ internal static class NodeRefusals
             throw ApiException.Unavailable("--force-new-cluster begins with a manager's state, and this host has none: "
                 + (status.Role == LocalNodeRole.Worker
                     ? "it is a worker. Use a host that is a manager of the cluster, or restore a backup"
-                    : "it is in no cluster. Leave the flag out to make a new cluster, or restore a backup"));
+                    : "it is in no cluster. Leave the flag out to make a new cluster, or restore a backup"),
+                status.Role == LocalNodeRole.Worker ? ErrorCodes.NotManager : null);
     }
 
     /// <param name="group">null while this host is no active manager</param>
@@ -59,7 +62,9 @@ internal static class NodeRefusals
         if (status.Role == LocalNodeRole.Inactive)
             throw ApiException.Unavailable("This node is not part of a swarm");
         if (status.Role == LocalNodeRole.Manager && !force)
-            throw ApiException.Unavailable(Leaving(status, group));
+            throw ApiException.Unavailable(
+                Leaving(status, group),
+                group is { Members.Length: 1 } ? ErrorCodes.LastManagerCannotLeave : ErrorCodes.ManagerCannotLeave);
     }
 
     /// <summary>Whoever just leaves stays a member that does not answer if the others cannot agree on it.</summary>

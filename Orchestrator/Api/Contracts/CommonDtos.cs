@@ -15,6 +15,14 @@ public sealed record ErrorDto
 {
     [JsonPropertyName("message")]
     public string? Message { get; set; }
+
+    /// <summary>One of <see cref="ErrorCodes"/>; null from Docker and from older servers.</summary>
+    [JsonPropertyName("code")]
+    public string? Code { get; set; }
+
+    /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>
+    [JsonPropertyName("conflictsWith")]
+    public IReadOnlyList<string>? ConflictsWith { get; set; }
 }
 
 /// <summary>A driver and its options: log drivers, volume drivers, secret drivers.</summary>

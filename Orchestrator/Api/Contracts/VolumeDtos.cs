@@ -52,3 +52,10 @@ public sealed record VolumeCopyDto
 
     public string? Warning { get; set; }
 }
+
+[JsonSerializable(typeof(ClusterVolumeDto))]
+[JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]
+public sealed partial class VolumeJson : JsonSerializerContext
+{
+    public static VolumeJson Wire { get; } = new(WireJson.CopyOptions());
+}

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Orchestrator.Api.Contracts;
@@ -70,8 +71,6 @@ namespace Orchestrator.Api.Contracts;
 [JsonSerializable(typeof(PageSessionDto))]
 [JsonSerializable(typeof(CommandRequestDto))]
 [JsonSerializable(typeof(CommandOutputDto))]
-[JsonSerializable(typeof(ClusterVolumeDto))]
-[JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]
 [JsonSerializable(typeof(HookDto))]
 [JsonSerializable(typeof(IReadOnlyList<HookDto>))]
 [JsonSerializable(typeof(HookSpecDto))]
@@ -84,4 +83,8 @@ namespace Orchestrator.Api.Contracts;
 [JsonSerializable(typeof(DistributionDto))]
 [JsonSerializable(typeof(LoginResponseDto))]
 [JsonSerializable(typeof(string))]
-public sealed partial class WireJson : JsonSerializerContext;
+public sealed partial class WireJson : JsonSerializerContext
+{
+    /// <summary>The same settings for a resource's own context, such as <see cref="VolumeJson"/>.</summary>
+    internal static JsonSerializerOptions CopyOptions() => new(Default.Options);
+}

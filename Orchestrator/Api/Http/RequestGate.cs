@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Api.Http;
@@ -61,9 +62,9 @@ internal sealed partial class RequestGate(
             http.Abort();
             return;
         }
-        if (StatusOf(error) is { } status)
+        if (ToApiError(error) is { } expected)
         {
-            await Respond.ErrorAsync(http, status, MessageOf(error));
+            await Respond.ErrorAsync(http, expected);
             return;
         }
         LogFailed(error, http.Request.Method, http.Request.Path);
@@ -71,22 +72,19 @@ internal sealed partial class RequestGate(
             $"internal error ({error.GetType().Name}): the daemon's log has the details");
     }
 
-    /// <returns>null: a defect of ours</returns>
-    public static int? StatusOf(Exception error) => error switch
+    /// <returns>null for an unexpected exception, which is a bug</returns>
+    public static ApiException? ToApiError(Exception error) => error switch
     {
-        ApiException api => api.Status,
-        BadHttpRequestException bad => bad.StatusCode,
-        ProposalException { Failure: ProposalFailure.TooLarge } => StatusCodes.Status413PayloadTooLarge,
-        ProposalException { Failure: ProposalFailure.NoLeader } => StatusCodes.Status500InternalServerError,
-        ProposalException or OperationCanceledException => StatusCodes.Status503ServiceUnavailable,
+        ApiException api => api,
+        BadHttpRequestException bad => new(bad.StatusCode, bad.Message),
+        ProposalException { Failure: ProposalFailure.TooLarge } =>
+            new(StatusCodes.Status413PayloadTooLarge, error.Message),
+        ProposalException { Failure: ProposalFailure.NoLeader } => new(
+            StatusCodes.Status500InternalServerError, $"{NodeRefusals.NoLeader} ({error.Message})",
+            ErrorCodes.NoLeader),
+        ProposalException => ApiException.Unavailable(error.Message),
+        OperationCanceledException => ApiException.Unavailable("the daemon is stopping: try again"),
         _ => null,
-    };
-
-    public static string MessageOf(Exception error) => error switch
-    {
-        ProposalException { Failure: ProposalFailure.NoLeader } => $"{NodeRefusals.NoLeader} ({error.Message})",
-        OperationCanceledException => "the daemon is stopping: try again",
-        _ => error.Message,
     };
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Method} {Path}: {Status} in {Time}")]

@@ -98,7 +98,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var name = http.RouteText("id");
         if (PredefinedNetworks.NameOf(name) is { } own)
             throw new ApiException(
-                StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed");
+                StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed",
+                ErrorCodes.PredefinedNetwork);
         if (await FindLocalAsync(name, http.RequestAborted) is { } local)
             await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
         else

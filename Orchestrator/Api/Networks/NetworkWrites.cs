@@ -1,5 +1,6 @@
 using Orchestrator.Allocation;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -63,7 +64,7 @@ internal static class NetworkWrites
             throw ApiException.Conflict($"network with name {spec.Name} already exists");
         if (spec.Ingress && state.Networks.Values.FirstOrDefault(network => network.Spec.Ingress) is { } ingress)
             throw ApiException.Conflict($"ingress network ({ingress.Id}) is already present: {ingress.Spec.Name}. "
-                + "Remove it first; it may go while no service publishes ports on every node");
+                + "Remove it first; it may go while no service publishes ports on every node", ErrorCodes.InUse);
     }
 
     /// <summary>Completes when no task that is to stop holds the network, or when waiting is of no use.</summary>
@@ -107,7 +108,7 @@ internal static class NetworkWrites
         if (network.Spec.Ingress
             && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publishes)
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
-                + $"{Name(publishes)} depends on it: it publishes ports on every node");
+                + $"{Name(publishes)} depends on it: it publishes ports on every node", ErrorCodes.InUse);
         var users = NetworkUsers.Of(state, network.Id);
         var lost = users.Tasks.Where(task => IsLeaving(state, task) && IsLost(state, task)).ToArray();
         string[] inUse =
@@ -122,7 +123,7 @@ internal static class NetworkWrites
         if (inUse.Length > 0)
             throw ApiException.Bad(
                 $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MostNamed))}"
-                + (inUse.Length > MostNamed ? $" and {inUse.Length - MostNamed} more" : ""));
+                + (inUse.Length > MostNamed ? $" and {inUse.Length - MostNamed} more" : ""), ErrorCodes.InUse);
         return lost.Select(task => Change.Update(task with
         {
             Addresses = [.. task.Addresses.Where(address => address.Network != network.Id)],

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Orchestrator.Allocation;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
@@ -31,7 +32,7 @@ internal static class TaskFileWrites
     {
         var file = kind.Find(state, wanted.Id.Value);
         if (!IsSame(file, wanted))
-            throw ApiException.Bad("only updates to Labels are allowed");
+            throw ApiException.Bad("only updates to Labels are allowed", ErrorCodes.ImmutableField);
         if (file.Meta.Version != version)
             throw ApiException.OutOfSequence();
         Texts.Labels("Labels", wanted.Labels, file.Labels);
@@ -59,7 +60,7 @@ internal static class TaskFileWrites
             return users.Length == 0
                 ? all.Select(Change.Delete)
                 : throw ApiException.Bad($"{kind.Name} '{file.Name}' is in use by the following "
-                    + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}");
+                    + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}", ErrorCodes.InUse);
         }, ct);
 
     /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Networks;
 using Orchestrator.Model;
 using Orchestrator.Store;
@@ -65,7 +66,7 @@ internal static class ServiceNetworks
             throw ApiException.Bad($"EndpointSpec.Ports: port {port.Target} cannot be published on every node "
                 + $"(mode=ingress) for a task on the network {own.Network}, where other nodes do not reach it: "
                 + (own.Network == NodeNetworks.None ? "name another network" : "publish with mode=host, or leave the "
-                    + "network out"));
+                    + "network out"), ErrorCodes.IngressUnavailable);
         if (own.Network == NodeNetworks.None && !ports.IsEmpty)
             throw ApiException.Bad("EndpointSpec.Ports: a task on the network none is reached by nobody: leave the "
                 + "ports out, or the network");

@@ -1,5 +1,6 @@
 using Orchestrator.Allocation;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
@@ -77,7 +78,8 @@ internal static class ServiceWrites
         if (!spec.Template.Networks.IsEmpty)
             ClusterLevel.Require(manager, Formats.Networks, "networks of services");
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
-            ClusterLevel.Require(manager, Formats.Networks, "ports that are published on every node (mode=ingress)");
+            ClusterLevel.Require(manager, Formats.Networks, "ports that are published on every node (mode=ingress)",
+                ErrorCodes.IngressUnavailable);
         if (spec.Template.Container.NamesFiles)
             ClusterLevel.Require(manager, Formats.Secrets, "secrets and configs of services");
         if (Pulling.NeedsNewer(spec))
@@ -90,8 +92,14 @@ internal static class ServiceWrites
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
         return ServiceClaims.TryAllocateGrowing(state, service, out var connected, out growth, out var problem)
             ? connected
-            : throw ApiException.Bad(problem);
+            : throw AllocationError(problem, PublishedPorts.FindConflict(state, service));
     }
+
+    /// <remarks>The UDP data port is an invalid value, not a conflict: released clients exit with 1 for it.</remarks>
+    private static ApiException AllocationError(string problem, PortConflict? conflict) =>
+        conflict is not (null or { Owner: null, Port.Protocol: PortProtocol.Udp }) && conflict.Message == problem
+            ? new(400, problem, ErrorCodes.InUse) { ConflictsWith = conflict.Owner is { } name ? [name] : null }
+            : ApiException.Bad(problem);
 
     /// <param name="authOf">the credentials for the image's registry, of what is stored</param>
     public static Task UpdateAsync(

@@ -33,7 +33,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var state = RequireManager().Store.Current;
         var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
         IReadOnlyList<ClusterVolumeDto> list = [.. new VolumeView(state).Describe(volumes)];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListClusterVolumeDto);
+        return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -41,7 +41,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var (state, name) = (RequireManager().Store.Current, http.RouteText("name"));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
             .FirstOrDefault() ?? throw VolumeView.NotFound(name);
-        return Respond.JsonAsync(http, volume, WireJson.Default.ClusterVolumeDto);
+        return Respond.JsonAsync(http, volume, VolumeJson.Wire.ClusterVolumeDto);
     }
 
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)

@@ -1,4 +1,5 @@
 using Orchestrator.Allocation.Volumes;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -108,6 +109,6 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         if (_view.NamesOf(users) is [var first, .. var others])
             throw ApiException.Conflict($"volume {name} is in use by task {first}"
                 + (others.Length > 0 ? $" and {others.Length} more" : "")
-                + ": remove the service or scale it to 0 first");
+                + ": remove the service or scale it to 0 first", ErrorCodes.InUse);
     }
 }

@@ -44,12 +44,11 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
         {
-            var status = RequestGate.StatusOf(e);
-            if (status is null)
+            var expected = RequestGate.ToApiError(e);
+            if (expected is null)
                 LogFailed(e);
-            await Respond.ErrorAsync(
-                http, status ?? StatusCodes.Status500InternalServerError,
-                status is null ? "internal error: the daemon's log has the details" : RequestGate.MessageOf(e));
+            await Respond.ErrorAsync(http, expected ?? new ApiException(
+                StatusCodes.Status500InternalServerError, "internal error: the daemon's log has the details"));
         }
         catch (OperationCanceledException)
         {

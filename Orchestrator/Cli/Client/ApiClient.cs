@@ -2,11 +2,13 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Orchestrator.Api.Contracts;
 
 namespace Orchestrator.Cli.Client;
 
-/// <summary>Requests to one daemon. Every failure is a <see cref="CliException"/>.</summary>
+/// <summary>
+/// The HTTP transport to one daemon. Commands call the typed extension methods of each resource's client instead.
+/// Every failure is a <see cref="CliException"/>.
+/// </summary>
 public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposable
 {
     private const int MaxBody = 256 * 1024 * 1024;
@@ -20,29 +22,31 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     /// <summary>For one request, its answer included; a join may use it up.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    public Task<T> GetAsync<T>(string path, Func<WireJson, JsonTypeInfo<T>> contract, CancellationToken ct) =>
+    public Task<T> GetAsync<T>(string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct) =>
         GetAsync(path, null, contract, ct);
 
     /// <param name="registryAuth">credentials for a registry; null: none</param>
     public async Task<T> GetAsync<T>(
-        string path, string? registryAuth, Func<WireJson, JsonTypeInfo<T>> contract, CancellationToken ct)
+        string path, string? registryAuth, Func<JsonTypeInfo<T>> contract, CancellationToken ct)
     {
         var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
         if (registryAuth is not null)
             request.Headers.Add(RegistryHeader, registryAuth);
         // A short command spends most of its time loading the HTTP client and the contract's metadata: side by side.
         var answer = SendAsync(request, ct);
-        var type = contract(WireJson.Default);
+        var type = contract();
         return Read(await answer, type);
     }
 
-    /// <summary>The answer as it is, unknown members included.</summary>
-    public async Task<JsonNode> GetJsonAsync(string path, CancellationToken ct)
+    public async Task<ApiDocument<T>> GetDocumentAsync<T>(
+        string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct)
     {
-        var body = await SendAsync(new HttpRequestMessage(HttpMethod.Get, Url(path)), ct);
+        var response = SendAsync(new HttpRequestMessage(HttpMethod.Get, Url(path)), ct);
+        var type = contract();
+        var body = await response;
         try
         {
-            return JsonNode.Parse(body.Span) ?? throw new JsonException("null");
+            return new(JsonNode.Parse(body.Span) ?? throw new JsonException("null"), type);
         }
         catch (JsonException e)
         {

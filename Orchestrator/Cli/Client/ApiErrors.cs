@@ -4,24 +4,31 @@ using Orchestrator.Api.Contracts;
 
 namespace Orchestrator.Cli.Client;
 
-/// <summary>Turns refusals of the API into errors with an exit code and a way on.</summary>
+/// <summary>Maps an error response to an exit code and a hint, by its status and error code.</summary>
 internal static class ApiErrors
 {
+    private const string ForceLeave = "If that is what you want: swarmnet leave --force";
+
     public static CliException From(HttpStatusCode status, ReadOnlySpan<byte> body, string where)
     {
-        var message = MessageOf(body) ?? $"the daemon answered {(int)status} without a reason";
-        return new CliException(CodeOf(status, message), message, where, FixOf(status, message))
+        var error = Parse(body);
+        var message = error?.Message?.Trim() is { Length: > 0 } text
+            ? text
+            : $"the daemon answered {(int)status} without a reason";
+        var code = error?.Code ?? LegacyErrors.CodeOf((int)status, message);
+        return new CliException(ExitCodeOf(status, code), message, where, HintOf(code))
         {
             Status = (int)status,
+            Code = code,
+            ConflictsWith = error?.Code is null ? LegacyErrors.PossibleNames(message) : error.ConflictsWith ?? [],
         };
     }
 
-    private static string? MessageOf(ReadOnlySpan<byte> body)
+    private static ErrorDto? Parse(ReadOnlySpan<byte> body)
     {
         try
         {
-            var message = JsonSerializer.Deserialize(body, WireJson.Default.ErrorDto)?.Message?.Trim();
-            return string.IsNullOrEmpty(message) ? null : message;
+            return JsonSerializer.Deserialize(body, WireJson.Default.ErrorDto);
         }
         catch (JsonException)
         {
@@ -29,58 +36,35 @@ internal static class ApiErrors
         }
     }
 
-    private static int CodeOf(HttpStatusCode status, string message) => status switch
+    private static int ExitCodeOf(HttpStatusCode status, string code) => code switch
+    {
+        ErrorCodes.InUse or ErrorCodes.DependencyCycle or ErrorCodes.VersionConflict or ErrorCodes.AlreadyInCluster
+            or ErrorCodes.ManagerCannotLeave or ErrorCodes.LastManagerCannotLeave => ExitCode.Conflict,
+        ErrorCodes.PredefinedNetwork => ExitCode.Failed,
+        ErrorCodes.NoLeader => ExitCode.Unreachable,
+        _ => ExitCodeOf(status),
+    };
+
+    private static int ExitCodeOf(HttpStatusCode status) => status switch
     {
         HttpStatusCode.NotFound => ExitCode.NotFound,
-        HttpStatusCode.ServiceUnavailable when IsMember(message) => ExitCode.Conflict,
         HttpStatusCode.Conflict or HttpStatusCode.PreconditionFailed => ExitCode.Conflict,
-        HttpStatusCode.Forbidden when Mentions(message, "pre-defined network") => ExitCode.Failed,
         HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.ServiceUnavailable =>
             ExitCode.Unreachable,
         HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout => ExitCode.NotConverged,
-        _ when IsStale(message) || IsInUse(message) => ExitCode.Conflict,
-        _ when HasNoLeader(message) => ExitCode.Unreachable,
         _ => ExitCode.Failed,
     };
 
-    private static string? FixOf(HttpStatusCode status, string message)
+    private static string? HintOf(string code) => code switch
     {
-        if (status == HttpStatusCode.ServiceUnavailable && IsMember(message))
-            return FixOfMember(message);
-        if (IsStale(message))
-            return "Someone changed it at the same moment: run the command again.";
-        if (HasNoLeader(message))
-            return "Bring a majority of the managers back, then run the command again.";
-        if (status == HttpStatusCode.ServiceUnavailable && Mentions(message, "worker"))
-            return "Run it on a manager, or name one: swarmnet -H tcp://MANAGER:PORT …";
-        if (status == HttpStatusCode.ServiceUnavailable && Mentions(message, "not a swarm manager"))
-            return "Start a cluster with \"swarmnet init\",\n"
-                + "or join one with \"swarmnet join --token TOKEN HOST:PORT\".";
-        return null;
-    }
-
-    private static string FixOfMember(string message)
-    {
-        if (!Mentions(message, "--force"))
-            return "With this command it is: swarmnet leave";
-        var force = "If that is what you want: swarmnet leave --force";
-        return Mentions(message, "last manager")
-            ? force
-            : $"Make it a worker first: swarmnet node demote self\n{force}";
-    }
-
-    /// <summary>A network that services use, a port that another service has.</summary>
-    private static bool IsInUse(string message) =>
-        Mentions(message, "in use by") || Mentions(message, "depends on it");
-
-    public static bool IsStale(string message) => Mentions(message, "out of sequence");
-
-    /// <summary>The host is in a cluster, which is in the way of joining one, or of leaving without a word.</summary>
-    private static bool IsMember(string message) =>
-        Mentions(message, "already part of a swarm") || Mentions(message, "attempting to leave the swarm");
-
-    public static bool HasNoLeader(string message) => Mentions(message, "does not have a leader");
-
-    private static bool Mentions(string message, string part) =>
-        message.Contains(part, StringComparison.OrdinalIgnoreCase);
+        ErrorCodes.AlreadyInCluster => "With this command it is: swarmnet leave",
+        ErrorCodes.LastManagerCannotLeave => ForceLeave,
+        ErrorCodes.ManagerCannotLeave => $"Make it a worker first: swarmnet node demote self\n{ForceLeave}",
+        ErrorCodes.VersionConflict => "Someone changed it at the same moment: run the command again.",
+        ErrorCodes.NoLeader => "Bring a majority of the managers back, then run the command again.",
+        ErrorCodes.NotManager => "Run it on a manager, or name one: swarmnet -H tcp://MANAGER:PORT …",
+        ErrorCodes.NotInCluster => "Start a cluster with \"swarmnet init\",\n"
+            + "or join one with \"swarmnet join --token TOKEN HOST:PORT\".",
+        _ => null,
+    };
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Orchestrator.Cli.Client;
@@ -7,6 +8,10 @@ internal static class ApiQuery
 {
     public static string Path(string collection, string name, string suffix = "") =>
         $"/{collection}/{Uri.EscapeDataString(name)}{suffix}";
+
+    /// <summary>The object version that a write expects.</summary>
+    public static (string Name, string? Value) Version(ulong index) =>
+        ("version", index.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Appends the parameters that have a value.</summary>
     public static string With(string path, params (string Name, string? Value)[] parameters)

@@ -98,8 +98,8 @@ internal static class Catalog
                     new("rm", "Remove stacks") { Aliases = ["remove", "down"], Build = StackRemove.Build },
                 ],
             },
-            OfFiles(ArgumentKind.Secret),
-            OfFiles(ArgumentKind.Config),
+            OfFiles(TaskFileClient.Secret),
+            OfFiles(TaskFileClient.Config),
             new("hook", "Tell addresses outside what happens in the cluster")
             {
                 Children =
@@ -152,20 +152,20 @@ internal static class Catalog
         ],
     };
 
-    private static CommandEntry OfFiles(ArgumentKind kind) => new(kind.Word(), $"Manage {kind.Word()}s")
+    private static CommandEntry OfFiles(ArgumentKind kind) => new(kind.Word, $"Manage {kind.Word}s")
     {
         Children =
         [
-            new("create", $"Create a {kind.Word()}") { Build = () => TaskFileCreate.Build(kind) },
-            new("ls", $"List the {kind.Word()}s") { Aliases = ["list"], Build = () => TaskFileListCommand.Build(kind) },
-            new("inspect", $"Show everything about {kind.Word()}s") { Build = () => TaskFileInspect.Build(kind) },
-            new("update", $"Give a {kind.Word()} other data") { Build = () => TaskFileUpdate.Build(kind) },
-            new("history", $"Show the versions of a {kind.Word()}") { Build = () => TaskFileHistory.Build(kind) },
-            new("rollback", $"Give a {kind.Word()} its data from before")
+            new("create", $"Create a {kind.Word}") { Build = () => TaskFileCreate.Build(kind) },
+            new("ls", $"List the {kind.Word}s") { Aliases = ["list"], Build = () => TaskFileListCommand.Build(kind) },
+            new("inspect", $"Show everything about {kind.Word}s") { Build = () => TaskFileInspect.Build(kind) },
+            new("update", $"Give a {kind.Word} other data") { Build = () => TaskFileUpdate.Build(kind) },
+            new("history", $"Show the versions of a {kind.Word}") { Build = () => TaskFileHistory.Build(kind) },
+            new("rollback", $"Give a {kind.Word} its data from before")
             {
                 Build = () => TaskFileUpdate.BuildRollback(kind),
             },
-            new("rm", $"Remove {kind.Word()}s") { Aliases = ["remove"], Build = () => TaskFileRemove.Build(kind) },
+            new("rm", $"Remove {kind.Word}s") { Aliases = ["remove"], Build = () => TaskFileRemove.Build(kind) },
         ],
     };
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands;
@@ -13,19 +13,20 @@ internal static class InspectRun
         Flag.Format($"json, or a template like '{template}'", "-f"), Flag.Switch("--pretty", "Print for people"),
     ];
 
-    public static async Task<int> ShowAsync(
-        Invocation run, Func<string, Task<JsonNode>> get, TemplateSchema schema, Action<JsonNode> pretty)
+    public static async Task<int> ShowAsync<T>(Invocation run, Func<string, Task<ApiDocument<T>>> get, Action<T> pretty)
     {
-        var found = new List<JsonNode>();
+        var found = new List<ApiDocument<T>>();
         var isPretty = run.IsOn("--pretty");
         if (isPretty && run.Has("--format"))
             throw CliException.Usage("--pretty and --format exclude each other");
         var exitCode = await BatchRun.EachAsync(run, async name => found.Add(await get(name)));
         if (isPretty)
-            foreach (var json in found)
-                pretty(json);
+            foreach (var document in found)
+                pretty(document.Read());
         else if (found.Count > 0 || string.IsNullOrEmpty(run.Text("--format")))
-            ObjectView.Write(run.Out, found, schema, run.Text("--format"));
+            ObjectView.Write(
+                run.Out, found.ConvertAll(document => document.Json),
+                found is [var first, ..] ? first.Schema : TemplateSchema.Open, run.Text("--format"));
         return exitCode;
     }
 }

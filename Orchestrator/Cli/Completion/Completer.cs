@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Orchestrator.Cli.Commands.Networks;
+using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Completion;
@@ -28,10 +31,10 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
         if (Awaiting(command, before) is { } option)
             return option.Name switch
             {
-                "--network" or "--network-add" or "--network-rm" => names(ArgumentKind.Network),
-                "--network-from" or "--volumes-from" => names(ArgumentKind.Service),
-                "--secret" or "--secret-add" or "--secret-rm" => names(ArgumentKind.Secret),
-                "--config" or "--config-add" or "--config-rm" => names(ArgumentKind.Config),
+                "--network" or "--network-add" or "--network-rm" => names(NetworkClient.Kind),
+                "--network-from" or "--volumes-from" => names(ServiceClient.Kind),
+                "--secret" or "--secret-add" or "--secret-rm" => names(TaskFileClient.Secret),
+                "--config" or "--config-add" or "--config-rm" => names(TaskFileClient.Config),
                 _ => Task.FromResult<IReadOnlyList<string>>(ValuesOf(option.Name)),
             };
         return typed.StartsWith('-')
@@ -71,14 +74,12 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
 
     private async Task<IReadOnlyList<string>> ArgumentsAsync(CliCommand command, int before) => command.Completes switch
     {
-        ArgumentKind.JoinRole => ["worker", "manager"],
-        ArgumentKind.Shell => CompletionScripts.Shells,
-        ArgumentKind.None => [],
+        null => command.Choices,
         _ when command.MaxArguments == 1 && before > 0 && command.Options.Count == 0 => [],
         // What comes after the name is a file.
-        ArgumentKind.Secret or ArgumentKind.Config when command.MaxArguments == 2 && before > 0 => [],
-        ArgumentKind.Service when command.Path == "service scale" =>
-            (await names(ArgumentKind.Service)).Select(name => name + "=").ToList(),
+        { Word: "secret" or "config" } when command.MaxArguments == 2 && before > 0 => [],
+        _ when command.Path == "service scale" =>
+            (await names(ServiceClient.Kind)).Select(name => name + "=").ToList(),
         var kind => await names(kind),
     };
 }

@@ -17,7 +17,7 @@ internal static class CompletionCommand
         Usage = "bash|zsh|fish",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Shell,
+        Choices = CompletionScripts.Shells,
     };
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct)

@@ -1,7 +1,5 @@
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands;
-using Orchestrator.Cli.Commands.Stacks;
-using Orchestrator.Cli.Commands.Volumes;
 
 namespace Orchestrator.Cli.Completion;
 
@@ -38,23 +36,6 @@ internal static class CompletionHook
             ? run.Address
             : GlobalOptions.Read(run.Arguments).Address(run.Context);
         using var api = new ApiClient(address, run.Context.Clock) { Timeout = Patience };
-        if (kind == ArgumentKind.Network)
-            return (await api.GetAsync("/networks", wire => wire.IReadOnlyListNetworkDto, ct))
-                .Select(network => network.Name).ToList();
-        if (kind is ArgumentKind.Secret or ArgumentKind.Config)
-            return (await api.GetAsync($"/{kind.Word()}s", wire => wire.IReadOnlyListTaskFileDto, ct))
-                .Select(file => file.Spec.Name ?? file.Id).ToList();
-        if (kind == ArgumentKind.Hook)
-            return (await api.GetAsync("/hooks", wire => wire.IReadOnlyListHookDto, ct))
-                .Select(hook => hook.Spec.Name ?? hook.Id).ToList();
-        if (kind == ArgumentKind.Volume)
-            return (await VolumeCalls.ListAsync(api, null, ct)).Select(volume => volume.Name).ToList();
-        if (kind == ArgumentKind.Node)
-            return (await api.GetAsync("/nodes", wire => wire.IReadOnlyListNodeDto, ct)).Select(NameSearch.NameOf)
-                .ToList();
-        var services = await api.GetAsync("/services", wire => wire.IReadOnlyListServiceDto, ct);
-        return kind == ArgumentKind.Stack
-            ? services.Select(StackNames.Of).OfType<string>().ToList()
-            : services.Select(service => service.Spec.Name ?? service.Id).ToList();
+        return [.. await kind.ListNamesAsync(api, ct)];
     }
 }

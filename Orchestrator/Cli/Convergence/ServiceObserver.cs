@@ -1,5 +1,8 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Nodes;
+using Orchestrator.Cli.Commands.Services;
+using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Syntax;
 
 namespace Orchestrator.Cli.Convergence;
@@ -18,8 +21,7 @@ internal sealed class ServiceObserver(ApiClient api)
 
     public async Task<Observation> ReadAsync(string id, CancellationToken ct)
     {
-        var path = ApiQuery.With(ApiQuery.Path("services", id), ("insertDefaults", "false"));
-        var service = await api.GetAsync(path, wire => wire.ServiceDto, ct);
+        var service = await api.GetServiceAsync(id, ct);
         var tasks = await ReadTasksAsync(new("service", service.Id), ct);
         return Observe(service, tasks.Current, tasks.Former);
     }
@@ -28,8 +30,7 @@ internal sealed class ServiceObserver(ApiClient api)
     public async Task<IReadOnlyList<Observation>> ReadAllAsync(
         KeyValuePair<string, string> label, CancellationToken ct)
     {
-        var path = ApiQuery.With("/services", ("filters", FilterSyntax.ToJson([label])));
-        var services = await api.GetAsync(path, wire => wire.IReadOnlyListServiceDto, ct);
+        var services = await api.ListServicesAsync(FilterSyntax.ToJson([label]), withStatus: false, ct);
         var tasks = await ReadTasksAsync(label, ct);
         var current = tasks.Current.ToLookup(task => task.ServiceId);
         var former = tasks.Former.ToLookup(task => task.ServiceId);
@@ -39,19 +40,15 @@ internal sealed class ServiceObserver(ApiClient api)
     private async Task<ReadTasks> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
     {
         // First those that are replaced: in the other order one could be gone, and its successor not be seen yet.
-        var former = await TasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
-        var current = await TasksAsync([filter, new("_up-to-date", "true")], ct);
+        var former = await api.ListTasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
+        var current = await api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
         if (_polls++ % PollsBetweenNodeLists == 0)
-            _nodes = await api.GetAsync("/nodes", wire => wire.IReadOnlyListNodeDto, ct);
+            _nodes = await api.ListNodesAsync(null, ct);
         return new ReadTasks(current, [.. former.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
 
     private Observation Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> former) =>
         Combine(service, tasks, _nodes) with { Former = [.. former.Select(Observe)] };
-
-    private Task<IReadOnlyList<TaskDto>> TasksAsync(
-        IReadOnlyList<KeyValuePair<string, string>> filters, CancellationToken ct) => api.GetAsync(
-            ApiQuery.With("/tasks", ("filters", FilterSyntax.ToJson(filters))), wire => wire.IReadOnlyListTaskDto, ct);
 
     internal static Observation Combine(ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
     {

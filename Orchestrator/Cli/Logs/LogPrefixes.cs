@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands;
+using Orchestrator.Cli.Commands.Nodes;
+using Orchestrator.Cli.Commands.Tasks;
 
 namespace Orchestrator.Cli.Logs;
 
@@ -22,10 +23,10 @@ internal sealed class LogPrefixes(Invocation run)
     {
         foreach (var service in services)
             _services[service.Id] = service.Spec.Name ?? service.Id;
-        foreach (var node in await NameSearch.NodesAsync(run, null, ct))
+        foreach (var node in await run.Api.ListNodesAsync(null, ct))
             _nodes[node.Id] = NameSearch.NameOf(node);
-        foreach (var task in await NameSearch.TasksAsync(
-            run, [.. services.Select(service => KeyValuePair.Create("service", service.Id))], ct))
+        foreach (var task in await run.Api.ListTasksAsync(
+            [.. services.Select(service => KeyValuePair.Create("service", service.Id))], ct))
             _labels[task.Id] = Describe(task);
         _width = _labels.Values.Select(label => label.Length).DefaultIfEmpty().Max();
     }
@@ -49,10 +50,9 @@ internal sealed class LogPrefixes(Invocation run)
     {
         try
         {
-            var task = await run.Api.GetAsync(ApiQuery.Path("tasks", line.TaskId), wire => wire.TaskDto, ct);
+            var task = await run.Api.GetTaskAsync(line.TaskId, ct);
             if (task.NodeId is { Length: > 0 } nodeId && !_nodes.ContainsKey(nodeId))
-                _nodes[nodeId] = NameSearch.NameOf(
-                    await run.Api.GetAsync(ApiQuery.Path("nodes", nodeId), wire => wire.NodeDto, ct));
+                _nodes[nodeId] = NameSearch.NameOf(await run.Api.GetNodeAsync(nodeId, ct));
             return Describe(task);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands;
 using Orchestrator.Cli.Syntax;
 
@@ -28,19 +27,15 @@ internal static class LogView
         Flag.NoTrunc(),
     ];
 
-    /// <param name="parameters">see <see cref="Parameters"/></param>
-    /// <param name="path">up to <c>/logs</c></param>
     /// <param name="services">whose tasks the log is of</param>
     public static async Task<int> ShowAsync(
-        Invocation run, (string, string?)[] parameters, string path, IReadOnlyList<ServiceDto> services,
-        CancellationToken ct)
+        Invocation run, LogTarget target, LogSelection lines, IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
         var isTerminal = services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
         var prefixes = run.IsOn("--raw") || isTerminal ? null : new LogPrefixes(run);
         if (prefixes is not null)
             await prefixes.LearnAsync(services, ct);
-        await using var stream = await run.Api.StreamAsync(
-            ApiQuery.With(path, [.. parameters, ("details", prefixes is null ? null : "1")]), ct);
+        await using var stream = await run.Api.StreamLogsAsync(target, lines, details: prefixes is not null, ct);
         await run.Out.FlushAsync(ct);
         if (isTerminal)
         {
@@ -54,22 +49,18 @@ internal static class LogView
     }
 
     /// <summary>What the flags ask for. Read it first: nobody is asked when they are wrong.</summary>
-    public static (string, string?)[] Parameters(Invocation run)
+    public static LogSelection Selection(Invocation run)
     {
         if (run.IsOn("--follow") && run.Text("--until") is not null)
             throw CliException.Usage("--follow and --until do not go together", null, "Leave out one of them.");
-        return
-        [
-            ("stdout", "1"),
-            ("stderr", "1"),
-            ("follow", run.IsOn("--follow") ? "1" : null),
-            ("since", Moment(run, "--since")),
-            ("until", Moment(run, "--until")),
-            ("grep", run.Text("--grep")),
-            ("regex", run.Text("--regex")),
-            ("timestamps", run.IsOn("--timestamps") ? "1" : null),
-            ("tail", run.Text("--tail") is { } tail ? run.Read("--tail", tail, ParseTail) : All),
-        ];
+        return new LogSelection(
+            Follow: run.IsOn("--follow"),
+            Since: Moment(run, "--since"),
+            Until: Moment(run, "--until"),
+            Grep: run.Text("--grep"),
+            Regex: run.Text("--regex"),
+            Timestamps: run.IsOn("--timestamps"),
+            Tail: run.Text("--tail") is { } tail ? run.Read("--tail", tail, ParseTail) : All);
     }
 
     private static string? Moment(Invocation run, string flag) =>

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Commands;
+using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Syntax;
 
 namespace Orchestrator.Cli.Specs;
@@ -51,7 +51,8 @@ internal static class FileFlags
         var configs = run.ParseEach($"--config{suffix}", FileSyntax.Parse<ConfigReferenceDto>);
         string[] missing =
         [
-            .. await FindAsync(run, "secret", secrets, ct), .. await FindAsync(run, "config", configs, ct),
+            .. await FindAsync(run, TaskFileClient.Secret, secrets, ct),
+            .. await FindAsync(run, TaskFileClient.Config, configs, ct),
         ];
         if (missing.Length > 0)
             throw new CliException(
@@ -64,16 +65,16 @@ internal static class FileFlags
     /// <summary>Gives each its id.</summary>
     /// <returns>those that are not there: <c>secret db_password</c></returns>
     private static async Task<IEnumerable<string>> FindAsync(
-        Invocation run, string kind, IReadOnlyList<INamedFile> files, CancellationToken ct)
+        Invocation run, ArgumentKind kind, IReadOnlyList<INamedFile> files, CancellationToken ct)
     {
         if (files.Count == 0)
             return [];
         var filters = FilterSyntax.ToJson([.. files.Select(file => KeyValuePair.Create("names", file.Name!))]);
-        var ids = (await NameSearch.TaskFilesAsync(run, $"{kind}s", filters, ct))
+        var ids = (await run.Api.ListFilesAsync(kind, filters, ct))
             .ToDictionary(file => file.Spec.Name ?? "", file => file.Id, StringComparer.Ordinal);
         foreach (var file in files)
             file.Id = ids.GetValueOrDefault(file.Name!);
-        return files.Where(file => file.Id is null).Select(file => $"{kind} {file.Name}").Distinct();
+        return files.Where(file => file.Id is null).Select(file => $"{kind.Word} {file.Name}").Distinct();
     }
 
     /// <summary>What a task finds at the same place gives way, and the others keep theirs: another order would replace

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands;
+using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Syntax;
 
 namespace Orchestrator.Cli.Specs;
@@ -57,6 +57,5 @@ internal static class NetworkFlags
     }
 
     private static async Task<string> IdOfAsync(Invocation run, string name, CancellationToken ct) =>
-        (await NameSearch.WithHintAsync(run, "networks", name, path => run.Api.GetAsync(
-            ApiQuery.With(path, ("scope", "swarm")), wire => wire.NetworkDto, ct), ct)).Id;
+        (await NameSearch.WithHintAsync(run, NetworkClient.Kind, name, run.Api.GetClusterNetworkAsync, ct)).Id;
 }

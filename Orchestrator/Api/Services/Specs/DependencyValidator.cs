@@ -1,3 +1,4 @@
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Store;
@@ -35,9 +36,13 @@ internal static class DependencyValidator
     {
         foreach (var (name, verb) in Named(service.Spec))
             if (PathTo(service, name, state, []) is { } path)
-                throw ApiException.Bad($"service {service.Spec.Name} cannot {verb} "
-                    + (path.Length == 1 ? "itself" : $"{name}, which depends on it itself: "
-                        + string.Join(" → ", path.Prepend(service.Spec.Name))));
+                throw path.Length == 1
+                    ? ApiException.Bad($"service {service.Spec.Name} cannot {verb} itself")
+                    : new ApiException(
+                        400,
+                        $"service {service.Spec.Name} cannot {verb} {name}, which depends on it itself: "
+                            + string.Join(" → ", path.Prepend(service.Spec.Name)),
+                        ErrorCodes.DependencyCycle) { ConflictsWith = path };
     }
 
     private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec) =>

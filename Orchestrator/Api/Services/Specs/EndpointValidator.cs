@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -16,7 +17,8 @@ internal static class EndpointValidator
         foreach (var port in endpoint.Ports)
             Check(port);
         if (endpoint.Mode == EndpointMode.DnsRoundRobin && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
-            throw ApiException.Bad("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
+            throw ApiException.Bad("EndpointSpec: port published with ingress mode can't be used with dnsrr mode",
+                ErrorCodes.IngressUnavailable);
         if (HasDuplicates(endpoint.Ports))
             throw ApiException.Bad("EndpointSpec: duplicate published ports provided");
     }

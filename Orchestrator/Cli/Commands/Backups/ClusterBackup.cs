@@ -5,8 +5,6 @@ namespace Orchestrator.Cli.Commands.Backups;
 
 internal static class ClusterBackup
 {
-    private const string Path = "/swarmnet/v1/backup";
-
     /// <summary>For the whole file.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
@@ -57,8 +55,6 @@ internal static class ClusterBackup
     {
         var request = new BackupRequestDto { Passphrase = Passphrase.ForNew(run) };
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
-        await api.DownloadAsync(
-            ApiQuery.With(Path, ("consistency", run.IsOn("--stale") ? "stale" : null)),
-            ApiBody.Of(request, WireJson.Default.BackupRequestDto), target, ct);
+        await api.DownloadBackupAsync(request, run.IsOn("--stale"), target, ct);
     }
 }

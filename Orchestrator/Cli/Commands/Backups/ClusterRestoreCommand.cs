@@ -6,8 +6,6 @@ namespace Orchestrator.Cli.Commands.Backups;
 
 internal static class ClusterRestoreCommand
 {
-    private const string Path = "/swarmnet/v1/restore";
-
     /// <summary>For the whole file.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
@@ -29,14 +27,14 @@ internal static class ClusterRestoreCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         await using var backup = Open(run);
-        using var body = new RestoreContent(backup, new RestoreRequestDto
+        var request = new RestoreRequestDto
         {
             Passphrase = Passphrase.Existing(run),
             ListenAddr = run.Text("--listen-addr"),
             AdvertiseAddr = run.Text("--advertise-addr"),
-        });
+        };
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
-        Write(run.Error, await api.UploadAsync(Path, body, WireJson.Default.RestoreResponseDto, ct));
+        Write(run.Error, await api.RestoreBackupAsync(request, backup, ct));
         return ExitCode.Ok;
     }
 

@@ -16,7 +16,7 @@ internal static class KeyRotate
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
-        await api.PostAsync("/swarmnet/v1/rotate-key", null, ct);
+        await api.RotateLogKeyAsync(ct);
         run.Error.WriteLine("This manager's log has a new key, and nothing is left that the old one encrypted.");
         return ExitCode.Ok;
     }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
@@ -24,8 +23,7 @@ internal static class DoctorCommand
         var isJson = run.Choice("--format", "table", "json") == "json";
         var findings = await FindAsync(run, ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(
-                JsonSerializer.SerializeToNode(findings, WireJson.Default.IReadOnlyListFindingDto)));
+            run.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
         else
             Write(run.Out, findings);
         return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
@@ -37,7 +35,7 @@ internal static class DoctorCommand
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
         try
         {
-            return await api.GetAsync("/swarmnet/v1/doctor", wire => wire.IReadOnlyListFindingDto, ct);
+            return await api.ListFindingsAsync(ct);
         }
         catch (CliException e) when (e.ExitCode is ExitCode.Unreachable or ExitCode.NotConverged)
         {

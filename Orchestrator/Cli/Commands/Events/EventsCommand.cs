@@ -1,7 +1,4 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Cli.Syntax;
 
@@ -50,7 +47,7 @@ internal static class EventsCommand
         {
             try
             {
-                await using var events = await run.Api.StreamAsync(follower.Path, ct);
+                await using var events = await follower.OpenAsync(ct);
                 (isOpen, lost) = (true, null);
                 await follower.PrintAsync(events, ct);
                 if (follower.Until is not null)
@@ -89,23 +86,22 @@ internal static class EventsCommand
 
         public string? Until { get; init; }
 
-        public string Path => ApiQuery.With(
-            "/events", ("after", Place), ("since", Place is null ? Since : null), ("until", Until),
-            ("filters", _filters), ("tasks", "1"));
+        public Task<Stream> OpenAsync(CancellationToken ct) =>
+            run.Api.StreamEventsAsync(Place, Since, Until, _filters, ct);
 
         public async Task PrintAsync(Stream events, CancellationToken ct)
         {
             using var lines = new StreamReader(events);
             while (await lines.ReadLineAsync(ct) is { } line)
             {
-                var one = JsonSerializer.Deserialize(line, WireJson.Default.EventDto)!;
+                var document = EventClient.Parse(line);
+                var one = document.Read();
                 if (string.IsNullOrEmpty(_format))
                     await run.Out.WriteLineAsync(Text(one));
                 else if (_format == Json)
                     await run.Out.WriteLineAsync(line);
                 else
-                    SingleView.Write(
-                        run.Out, JsonNode.Parse(line)!, TemplateSchema.Of(WireJson.Default.EventDto), _format);
+                    SingleView.Write(run.Out, document.Json, document.Schema, _format);
                 await run.Out.FlushAsync(ct);
                 Place = one.Place ?? Place;
             }

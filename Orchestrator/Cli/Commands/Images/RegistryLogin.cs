@@ -1,5 +1,3 @@
-using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Credentials;
 using Orchestrator.Registries;
 
@@ -99,9 +97,7 @@ internal static class RegistryLogin
     {
         try
         {
-            var answer = await run.Api.PostAsync(
-                "/auth", new ApiBody(credentials.ToJson()), WireJson.Default.LoginResponseDto, ct);
-            return answer.IdentityToken;
+            return (await run.Api.CheckLoginAsync(credentials, ct)).IdentityToken;
         }
         catch (CliException e) when (e.Status is not null)
         {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Swarm;
@@ -18,11 +17,11 @@ internal static class InfoCommand
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var json = await run.Api.GetJsonAsync("/info", ct);
+        var info = await run.Api.InspectInfoAsync(ct);
         if (run.Text("--format") is { Length: > 0 } format)
-            SingleView.Write(run.Out, json, TemplateSchema.Of(WireJson.Default.InfoDto), format);
+            SingleView.Write(run.Out, info.Json, info.Schema, format);
         else
-            Write(run, json.Deserialize(WireJson.Default.InfoDto)!);
+            Write(run, info.Read());
         return ExitCode.Ok;
     }
 

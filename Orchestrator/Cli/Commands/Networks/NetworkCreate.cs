@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Syntax;
 
 namespace Orchestrator.Cli.Commands.Networks;
@@ -62,9 +61,7 @@ internal static class NetworkCreate
             Options = run.Map("--opt"),
             Labels = run.Map("--label"),
         };
-        var answer = await run.Api.PostAsync(
-            "/networks/create", ApiBody.Of(request, WireJson.Default.NetworkCreateDto),
-            WireJson.Default.NetworkCreateResponseDto, ct);
+        var answer = await run.Api.CreateNetworkAsync(request, ct);
         if (answer.Warning.Length > 0)
             run.Error.WriteLine($"Warning: {answer.Warning}");
         run.Out.WriteLine(answer.Id);

@@ -1,8 +1,3 @@
-using System.Text.Json;
-using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
-using Orchestrator.Cli.Rendering;
-
 namespace Orchestrator.Cli.Commands.Networks;
 
 internal static class NetworkInspect
@@ -14,7 +9,7 @@ internal static class NetworkInspect
             "swarmnet network inspect --pretty my_net",
             "swarmnet network inspect my_net --format '{{(index .IPAM.Config 0).Subnet}}'",
         ],
-        Names = ArgumentKind.Network,
+        Names = NetworkClient.Kind,
         Flags =
         [
             .. InspectRun.Flags("{{.Driver}}"),
@@ -24,12 +19,11 @@ internal static class NetworkInspect
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var verbose = run.IsOn("--verbose") || run.IsOn("--pretty") ? "true" : null;
+        var verbose = run.IsOn("--verbose") || run.IsOn("--pretty");
         return InspectRun.ShowAsync(
             run,
-            name => NameSearch.WithHintAsync(run, "networks", name, path =>
-                run.Api.GetJsonAsync(ApiQuery.With(path, ("verbose", verbose)), ct), ct),
-            TemplateSchema.Of(WireJson.Default.NetworkDto),
-            json => PrettyNetwork.Write(run.Out, json.Deserialize(WireJson.Default.NetworkDto)!, run.Now));
+            name => NameSearch.WithHintAsync(run, NetworkClient.Kind, name, (id, token) =>
+                run.Api.InspectNetworkAsync(id, verbose, token), ct),
+            network => PrettyNetwork.Write(run.Out, network, run.Now));
     }
 }

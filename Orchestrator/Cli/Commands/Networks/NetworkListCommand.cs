@@ -23,7 +23,7 @@ internal static class NetworkListCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var inFull = run.IsOn("--no-trunc");
-        var networks = (await NameSearch.NetworksAsync(run, FilterSyntax.ToJson(run.Filters()), ct))
+        var networks = (await run.Api.ListNetworksAsync(FilterSyntax.ToJson(run.Filters()), ct))
             .OrderBy(network => network.Name, NaturalOrder.Instance).ToList();
         if (run.IsOn("--quiet"))
             foreach (var network in networks)

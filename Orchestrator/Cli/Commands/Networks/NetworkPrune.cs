@@ -1,5 +1,3 @@
-using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Syntax;
 
 namespace Orchestrator.Cli.Commands.Networks;
@@ -23,8 +21,7 @@ internal static class NetworkPrune
         if (!run.IsOn("--force"))
             await Confirmation.AskAsync(
                 run, "This removes all networks that no service and no container uses. Go on?", ct);
-        var removed = await run.Api.PostAsync(
-            ApiQuery.With("/networks/prune", ("filters", filters)), null, WireJson.Default.NetworkPruneResponseDto, ct);
+        var removed = await run.Api.PruneNetworksAsync(filters, ct);
         if (removed.NetworksDeleted is not { Count: > 0 } names)
         {
             run.Error.WriteLine("Every network is in use: nothing was removed.");

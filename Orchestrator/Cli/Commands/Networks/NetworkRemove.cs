@@ -10,7 +10,7 @@ internal static class NetworkRemove
     public static CliCommand Build() => new("network rm", "Remove networks that nobody uses.", RunAsync)
     {
         Examples = ["swarmnet network rm my_net"],
-        Names = ArgumentKind.Network,
+        Names = NetworkClient.Kind,
         Flags = [Flag.Switch("--force", "A network that is not there is no error", "-f")],
     };
 
@@ -21,7 +21,7 @@ internal static class NetworkRemove
         {
             try
             {
-                await NameSearch.WithHintAsync(run, "networks", name, path => api.DeleteAsync(path, ct), ct);
+                await NameSearch.WithHintAsync(run, NetworkClient.Kind, name, api.RemoveNetworkAsync, ct);
             }
             catch (CliException e) when (e.ExitCode == ExitCode.NotFound && run.IsOn("--force"))
             {

@@ -1,7 +1,3 @@
-using System.Text.Json;
-using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Rendering;
-
 namespace Orchestrator.Cli.Commands.Nodes;
 
 internal static class NodeInspect
@@ -9,14 +5,14 @@ internal static class NodeInspect
     public static CliCommand Build() => new("node inspect", "Show everything about nodes; self is this host.", RunAsync)
     {
         Examples = ["swarmnet node inspect self --pretty", "swarmnet node inspect node2 --format '{{.Status.State}}'"],
-        Names = ArgumentKind.Node,
+        Names = NodeClient.Kind,
         Usage = "self|NODE [NODE...]",
         Flags = InspectRun.Flags("{{.Status.State}}"),
     };
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => InspectRun.ShowAsync(
         run,
-        name => NameSearch.NodeJsonAsync(run, name, ct),
-        TemplateSchema.Of(WireJson.Default.NodeDto),
-        json => PrettyNode.Write(run.Out, json.Deserialize(WireJson.Default.NodeDto)!, run.Now));
+        async name => await NameSearch.WithHintAsync(
+            run, NodeClient.Kind, await NameSearch.OwnNameAsync(run, name, ct), run.Api.InspectNodeAsync, ct),
+        node => PrettyNode.Write(run.Out, node, run.Now));
 }

@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Cli.Syntax;
 
@@ -56,9 +55,9 @@ internal static class NodeListCommand
     {
         try
         {
-            return await NameSearch.NodesAsync(run, FilterSyntax.ToJson(run.Filters()), ct);
+            return await run.Api.ListNodesAsync(FilterSyntax.ToJson(run.Filters()), ct);
         }
-        catch (CliException e) when (ApiErrors.HasNoLeader(e.Message))
+        catch (CliException e) when (e.Code == ErrorCodes.NoLeader)
         {
             var quorum = (await NameSearch.OwnPartAsync(run, ct)).Quorum;
             var fix = quorum is null ? e.Fix : $"{QuorumLine.Of(quorum)}\n{e.Fix}";

@@ -1,4 +1,3 @@
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Volumes;
 
 namespace Orchestrator.Cli.Commands.Nodes;
@@ -9,7 +8,7 @@ internal static class NodeRemove
         new("node rm", "Remove nodes from the cluster; one that is not down only with --force.", RunAsync)
     {
         Examples = ["swarmnet node rm node2"],
-        Names = ArgumentKind.Node,
+        Names = NodeClient.Kind,
         Flags =
         [
             Flag.Switch("--force", "Remove a worker even if it is up, a manager if it is down, at any cost", "-f"),
@@ -19,8 +18,8 @@ internal static class NodeRemove
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
     {
         var warnings = await VolumeCalls.WarningsAsync(run.Api, name, "the host joins again", ct);
-        await NameSearch.WithHintAsync(run, "nodes", name, path => run.Api.DeleteAsync(
-            ApiQuery.With(path, ("force", run.IsOn("--force") ? "1" : null)), ct), ct);
+        await NameSearch.WithHintAsync(run, NodeClient.Kind, name, (id, token) =>
+            run.Api.RemoveNodeAsync(id, run.IsOn("--force"), token), ct);
         run.Error.Write(warnings);
         run.Out.WriteLine(name);
     });

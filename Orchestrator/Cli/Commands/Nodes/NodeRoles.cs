@@ -11,7 +11,7 @@ internal static class NodeRoles
         new("node promote", "Make nodes managers.", (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
     {
         Examples = ["swarmnet node promote node2 node3"],
-        Names = ArgumentKind.Node,
+        Names = NodeClient.Kind,
     };
 
     public static CliCommand BuildDemote() =>
@@ -21,7 +21,7 @@ internal static class NodeRoles
             (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
     {
         Examples = ["swarmnet node demote node3"],
-        Names = ArgumentKind.Node,
+        Names = NodeClient.Kind,
         Flags = [Flag.Switch(Force, "Even if too few managers are left to decide anything", "-f")],
     };
 
@@ -35,7 +35,7 @@ internal static class NodeRoles
                 return;
             }
             node.Spec.Role = role;
-            await NodeUpdateCalls.UpdateAsync(run, node, force, ct);
+            await run.Api.UpdateNodeAsync(node, force, ct);
             run.Out.WriteLine(role == JoinTokenCommand.Manager
                 ? $"Node {name} promoted to a manager in the swarm."
                 : $"Manager {name} demoted in the swarm.");

@@ -10,7 +10,7 @@ internal static class NodeTasksCommand
         Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
         Usage = "[NODE...]",
         MaxArguments = CliCommand.Unlimited,
-        Completes = ArgumentKind.Node,
+        Completes = NodeClient.Kind,
         Flags =
         [
             Flag.Filter("id, name, label, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),

@@ -21,7 +21,7 @@ internal static class NodeUpdate
         Usage = "NODE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Node,
+        Completes = NodeClient.Kind,
         Flags =
         [
             Flag.Text("--availability", "active takes tasks, pause takes no new ones, drain gives away its tasks"),
@@ -51,7 +51,7 @@ internal static class NodeUpdate
         var warnings = availability == Drain
             ? await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct)
             : "";
-        await NodeUpdateCalls.UpdateAsync(run, node, force: false, ct);
+        await run.Api.UpdateNodeAsync(node, force: false, ct);
         run.Error.Write(warnings);
         run.Out.WriteLine(run.Arguments[0]);
         return run.IsOn("--wait") ? await DrainWatcher.WaitAsync(run, node.Id, ct) : ExitCode.Ok;

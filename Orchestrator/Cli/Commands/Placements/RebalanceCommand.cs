@@ -1,7 +1,5 @@
 using System.Globalization;
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Rendering;
 
@@ -17,7 +15,7 @@ internal static class RebalanceCommand
         Examples = ["swarmnet rebalance --dry-run", "swarmnet rebalance --max-moves 3 web api"],
         Usage = "[SERVICE...]",
         MaxArguments = CliCommand.Unlimited,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags =
         [
             Flag.Switch("--dry-run", "Only show what would be moved"),
@@ -35,11 +33,9 @@ internal static class RebalanceCommand
             MaxMoves = run.Count("--max-moves") is { } most ? (int)Math.Min(most, int.MaxValue) : null,
             DryRun = run.IsOn("--dry-run") ? true : null,
         };
-        var answer = await run.Api.PostAsync(
-            "/swarmnet/v1/rebalance", ApiBody.Of(request, WireJson.Default.RebalanceRequestDto),
-            WireJson.Default.RebalanceDto, ct);
+        var answer = await run.Api.RebalanceAsync(request, ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(JsonSerializer.SerializeToNode(answer, WireJson.Default.RebalanceDto)));
+            run.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(answer)));
         else
             Write(run, answer);
         return ExitCode.Ok;

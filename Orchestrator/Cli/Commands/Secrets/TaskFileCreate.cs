@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Commands.Secrets;
 
@@ -10,8 +9,8 @@ internal static class TaskFileCreate
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word();
-        return new($"{word} create", $"Keep a file in the cluster as a {word}.", (run, ct) => RunAsync(run, word, ct))
+        var word = kind.Word;
+        return new($"{word} create", $"Keep a file in the cluster as a {word}.", (run, ct) => RunAsync(run, kind, ct))
         {
             Examples =
             [
@@ -21,7 +20,6 @@ internal static class TaskFileCreate
             Usage = $"{word.ToUpperInvariant()} FILE|-",
             MinArguments = 2,
             MaxArguments = 2,
-            Completes = ArgumentKind.None,
             Flags =
             [
                 Flag.List("--label", "Label, key=value", alias: "-l"),
@@ -30,18 +28,16 @@ internal static class TaskFileCreate
         };
     }
 
-    private static async Task<int> RunAsync(Invocation run, string word, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
         var request = new TaskFileSpecDto
         {
             Name = run.Arguments[0],
             Labels = run.Map("--label"),
-            Data = await ReadAsync(run, word, run.Arguments[1], ct),
+            Data = await ReadAsync(run, kind.Word, run.Arguments[1], ct),
             Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
         };
-        var answer = await run.Api.PostAsync(
-            $"/{word}s/create", ApiBody.Of(request, WireJson.Default.TaskFileSpecDto),
-            WireJson.Default.TaskFileCreateResponseDto, ct);
+        var answer = await run.Api.CreateFileAsync(kind, request, ct);
         run.Out.WriteLine(answer.Id);
         return ExitCode.Ok;
     }
@@ -51,7 +47,7 @@ internal static class TaskFileCreate
     public static async Task<byte[]> ReadAsync(Invocation run, string word, string path, CancellationToken ct)
     {
         var data = await ReadAsync(run, path, ct);
-        var limit = word == ArgumentKind.Secret.Word() ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
+        var limit = word == TaskFileClient.Secret.Word ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         // The daemon would hang up on a very large one before it could say so.
         return data.Length < limit ? data : throw new CliException(
             ExitCode.Failed, $"{word} data must be larger than 0 and less than {limit} bytes",

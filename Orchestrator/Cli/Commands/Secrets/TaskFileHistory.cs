@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
 
@@ -9,7 +8,7 @@ internal static class TaskFileHistory
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word();
+        var word = kind.Word;
         return new(
             $"{word} history", $"Show the versions of a {word} that are kept, and who uses which.",
             (run, ct) => RunAsync(run, kind, ct))
@@ -26,16 +25,15 @@ internal static class TaskFileHistory
     /// <summary>The newest first.</summary>
     public static Task<IReadOnlyList<FileVersionDto>> VersionsAsync(
         Invocation run, ArgumentKind kind, string name, CancellationToken ct) =>
-        NameSearch.WithHintAsync(run, $"{kind.Word()}s", name, path => run.Api.GetAsync(
-            $"{path}/versions", wire => wire.IReadOnlyListFileVersionDto, ct), ct);
+        NameSearch.WithHintAsync(run, kind, name, (id, token) =>
+            run.Api.ListFileVersionsAsync(kind, id, token), ct);
 
     private static async Task<int> RunAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
         var isJson = run.Choice("--format", "table", "json") == "json";
         var versions = await VersionsAsync(run, kind, run.Arguments[0], ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(
-                JsonSerializer.SerializeToNode(versions, WireJson.Default.IReadOnlyListFileVersionDto)));
+            run.Out.WriteLine(JsonText.Indented(TaskFileClient.ToJson(versions)));
         else
             Write(run, versions);
         return ExitCode.Ok;

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
 
@@ -10,12 +9,12 @@ internal static class TaskFileInspect
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word();
+        var word = kind.Word;
         return new($"{word} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
             run,
-            name => NameSearch.WithHintAsync(run, $"{word}s", name, path => run.Api.GetJsonAsync(path, ct), ct),
-            TemplateSchema.Of(WireJson.Default.TaskFileDto),
-            json => Write(run, json.Deserialize(WireJson.Default.TaskFileDto)!)))
+            name => NameSearch.WithHintAsync(run, kind, name, (id, token) =>
+                run.Api.InspectFileAsync(kind, id, token), ct),
+            file => Write(run, file)))
         {
             Examples = [$"swarmnet {word} inspect --pretty my_{word}"],
             Names = kind,
@@ -23,7 +22,7 @@ internal static class TaskFileInspect
         };
     }
 
-    private static string Summary(ArgumentKind kind) => kind == ArgumentKind.Secret
+    private static string Summary(ArgumentKind kind) => kind == TaskFileClient.Secret
         ? "Show everything about secrets but what is in them."
         : "Show everything about configs.";
 

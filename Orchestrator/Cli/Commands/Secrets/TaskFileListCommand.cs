@@ -14,7 +14,7 @@ internal static class TaskFileListCommand
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word();
+        var word = kind.Word;
         return new($"{word} ls", $"List the {word}s.", (run, ct) => RunAsync(run, kind, ct))
         {
             Examples = [$"swarmnet {word} ls", $"swarmnet {word} ls --filter label=team=a --format '{{{{.Name}}}}'"],
@@ -24,13 +24,13 @@ internal static class TaskFileListCommand
 
     private static async Task<int> RunAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
-        var files = (await NameSearch.TaskFilesAsync(run, $"{kind.Word()}s", FilterSyntax.ToJson(run.Filters()), ct))
+        var files = (await run.Api.ListFilesAsync(kind, FilterSyntax.ToJson(run.Filters()), ct))
             .OrderBy(file => file.Spec.Name, NaturalOrder.Instance).ToList();
         if (run.IsOn("--quiet"))
             foreach (var file in files)
                 run.Out.WriteLine(file.Id);
         else
-            new ListView<TaskFileDto>(Columns(run.Now), kind == ArgumentKind.Secret ? OfSecrets : OfConfigs)
+            new ListView<TaskFileDto>(Columns(run.Now), kind == TaskFileClient.Secret ? OfSecrets : OfConfigs)
                 .Write(run.Out, files, run.Text("--format"));
         return ExitCode.Ok;
     }

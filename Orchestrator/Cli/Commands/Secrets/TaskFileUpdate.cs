@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Commands.Secrets;
 
@@ -10,7 +9,7 @@ internal static class TaskFileUpdate
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word();
+        var word = kind.Word;
         return new(
             $"{word} update", $"Give a {word} other data, as a new version that its services get by an update.",
             (run, ct) => UpdateAsync(run, kind, ct))
@@ -36,7 +35,7 @@ internal static class TaskFileUpdate
     /// <inheritdoc cref="Build"/>
     public static CliCommand BuildRollback(ArgumentKind kind)
     {
-        var word = kind.Word();
+        var word = kind.Word;
         return new(
             $"{word} rollback", $"Make a new version of a {word} with the data of an older one.",
             (run, ct) => RollBackAsync(run, kind, ct))
@@ -60,20 +59,20 @@ internal static class TaskFileUpdate
         var request = new TaskFileSpecDto
         {
             Labels = run.Map("--label"),
-            Data = await TaskFileCreate.ReadAsync(run, kind.Word(), run.Arguments[1], ct),
+            Data = await TaskFileCreate.ReadAsync(run, kind.Word, run.Arguments[1], ct),
             Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
         };
-        return await MakeAsync(run, kind, "versions", ApiBody.Of(request, WireJson.Default.TaskFileSpecDto), ct);
+        return await MakeAsync(run, kind, name => run.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
     }
 
     private static Task<int> RollBackAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
-        var to = run.Count("--to") is { } number ? Invariantly.Text(number) : null;
-        return MakeAsync(run, kind, ApiQuery.With("rollback", ("to", to)), body: null, ct);
+        var to = run.Count("--to");
+        return MakeAsync(run, kind, name => run.Api.RollBackFileAsync(kind, name, to, ct), ct);
     }
 
     private static async Task<int> MakeAsync(
-        Invocation run, ArgumentKind kind, string route, ApiBody? body, CancellationToken ct)
+        Invocation run, ArgumentKind kind, Func<string, Task<TaskFileCreateResponseDto>> create, CancellationToken ct)
     {
         var name = run.Arguments[0];
         var before = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
@@ -84,8 +83,7 @@ internal static class TaskFileUpdate
                 + Names(" Services that would get it: ", followers));
             return ExitCode.Ok;
         }
-        var answer = await run.Api.PostAsync(
-            ApiQuery.Path($"{kind.Word()}s", name, $"/{route}"), body, WireJson.Default.TaskFileCreateResponseDto, ct);
+        var answer = await create(name);
         if (answer.Id == before[0].Id)
         {
             run.Out.WriteLine($"{name}: version {before[0].Number} has this data");

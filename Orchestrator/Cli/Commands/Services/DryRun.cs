@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Rendering;
@@ -16,8 +15,7 @@ internal static class DryRun
         var isJson = run.Choice("--format", "table", "json") == "json";
         var plan = await ServiceUpdateCalls.PlanAsync(run, spec, ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(
-                JsonSerializer.SerializeToNode(plan, WireJson.Default.PlacementPlanDto)));
+            run.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(plan)));
         else
             Write(run.Out, plan);
         return plan.Placed == plan.Tasks ? ExitCode.Ok : ExitCode.Failed;

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Images;
 using Orchestrator.Cli.Credentials;
 using Orchestrator.Cli.Specs;
 using Orchestrator.Registries;
@@ -48,8 +49,7 @@ internal static class ImageChoice
             return; // a program of the host, or pinned by who named it
         try
         {
-            var found = await run.Api.GetAsync(
-                $"/distribution/{asked}/json", auth, contracts => contracts.DistributionDto, ct);
+            var found = await run.Api.ResolveImageAsync(asked!, auth, ct);
             container.Image = image.PinnedTo(found.Descriptor.Digest);
             if (found.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = [.. platforms.Select(PlatformOf).Distinct()];

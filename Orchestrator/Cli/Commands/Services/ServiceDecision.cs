@@ -12,21 +12,21 @@ internal static class ServiceDecision
         isBack: true);
 
     private static CliCommand Build(string verb, string summary, bool isBack) =>
-        new($"service {verb}", summary, (run, ct) => RunAsync(run, verb, isBack, ct))
+        new($"service {verb}", summary, (run, ct) => RunAsync(run, isBack, ct))
     {
         Examples = [$"swarmnet service {verb} web"],
         Usage = "SERVICE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 
-    private static async Task<int> RunAsync(Invocation run, string verb, bool isBack, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation run, bool isBack, CancellationToken ct)
     {
         ConvergenceOptions.Timeout(run);
         var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
-        await ServiceUpdateCalls.DecideAsync(run, service, verb, ct);
+        await (isBack ? run.Api.AbortUpdateAsync(service, ct) : run.Api.PromoteUpdateAsync(service, ct));
         run.Out.WriteLine(run.Arguments[0]);
         return await ConvergenceOptions.WatchAsync(run, service.Id, isBack, ct);
     }

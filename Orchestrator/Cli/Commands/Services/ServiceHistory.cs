@@ -1,6 +1,4 @@
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands.Services;
@@ -14,7 +12,7 @@ internal static class ServiceHistory
         Usage = "SERVICE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
@@ -22,12 +20,9 @@ internal static class ServiceHistory
     {
         var isJson = run.Choice("--format", "table", "json") == "json";
         var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
-        var revisions = await run.Api.GetAsync(
-            $"/swarmnet/v1{ApiQuery.Path("services", service.Id, "/revisions")}",
-            wire => wire.IReadOnlyListRevisionDto, ct);
+        var revisions = await run.Api.ListRevisionsAsync(service.Id, ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(
-                JsonSerializer.SerializeToNode(revisions, WireJson.Default.IReadOnlyListRevisionDto)));
+            run.Out.WriteLine(JsonText.Indented(ServiceClient.ToJson(revisions)));
         else
             Write(run, revisions);
         return ExitCode.Ok;

@@ -1,6 +1,4 @@
-using System.Text.Json;
-using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Rendering;
+using Orchestrator.Cli.Commands.Networks;
 
 namespace Orchestrator.Cli.Commands.Services;
 
@@ -13,7 +11,7 @@ internal static class ServiceInspect
             "swarmnet service inspect --pretty web",
             "swarmnet service inspect web --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}'",
         ],
-        Names = ArgumentKind.Service,
+        Names = ServiceClient.Kind,
         Flags = InspectRun.Flags("{{.Spec.Name}}"),
     };
 
@@ -24,17 +22,16 @@ internal static class ServiceInspect
             run,
             async name =>
             {
-                var json = await NameSearch.ServiceJsonAsync(run, name, ct);
+                var document = await NameSearch.WithHintAsync(
+                    run, ServiceClient.Kind, name, run.Api.InspectServiceAsync, ct);
+                var json = document.Json;
                 var hasNetworks = json["Endpoint"]?["VirtualIPs"] is not null
                     || json["Spec"]?["TaskTemplate"]?["Networks"] is not null;
                 if (run.IsOn("--pretty") && hasNetworks && networks.Count == 0)
-                    foreach (var network in await NameSearch.NetworksAsync(run, null, ct))
+                    foreach (var network in await run.Api.ListNetworksAsync(null, ct))
                         networks[network.Id] = network.Name;
-                return json;
+                return document;
             },
-            TemplateSchema.Of(WireJson.Default.ServiceDto),
-            json => PrettyService.Write(
-                run.Out, json.Deserialize(WireJson.Default.ServiceDto)!, id => networks.GetValueOrDefault(id, id),
-                run.Now));
+            service => PrettyService.Write(run.Out, service, id => networks.GetValueOrDefault(id, id), run.Now));
     }
 }

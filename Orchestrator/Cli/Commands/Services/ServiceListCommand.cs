@@ -20,7 +20,7 @@ internal static class ServiceListCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var withStatus = !run.IsOn("--quiet");
-        Write(run, await NameSearch.ServicesAsync(run, FilterSyntax.ToJson(run.Filters()), withStatus, ct));
+        Write(run, await run.Api.ListServicesAsync(FilterSyntax.ToJson(run.Filters()), withStatus, ct));
         return ExitCode.Ok;
     }
 

@@ -1,5 +1,5 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Logs;
 
 namespace Orchestrator.Cli.Commands.Services;
@@ -17,7 +17,7 @@ internal static class ServiceLogs
         Usage = "SERVICE|TASK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags =
         [
             .. LogView.Flags(),
@@ -28,18 +28,18 @@ internal static class ServiceLogs
     /// <summary>A service by name first, then a task by id.</summary>
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var parameters = LogView.Parameters(run);
-        var (path, service) = await FindAsync(run, run.Arguments[0], ct);
-        return await LogView.ShowAsync(run, [.. parameters, ("task", run.Text("--task"))], path, [service], ct);
+        var lines = LogView.Selection(run) with { Task = run.Text("--task") };
+        var (target, service) = await FindAsync(run, run.Arguments[0], ct);
+        return await LogView.ShowAsync(run, target, lines, [service], ct);
     }
 
-    private static async Task<(string Path, ServiceDto Service)> FindAsync(
+    private static async Task<(LogTarget Target, ServiceDto Service)> FindAsync(
         Invocation run, string name, CancellationToken ct)
     {
         try
         {
             var service = await NameSearch.ServiceAsync(run, name, ct);
-            return (ApiQuery.Path("services", service.Id, "/logs"), service);
+            return (new LogTarget(LogScope.Service, service.Id), service);
         }
         catch (CliException notFound) when (notFound.ExitCode == ExitCode.NotFound)
         {
@@ -47,14 +47,14 @@ internal static class ServiceLogs
         }
     }
 
-    private static async Task<(string Path, ServiceDto Service)> FindTaskAsync(
+    private static async Task<(LogTarget Target, ServiceDto Service)> FindTaskAsync(
         Invocation run, string name, CliException notFound, CancellationToken ct)
     {
         try
         {
-            var task = await run.Api.GetAsync(ApiQuery.Path("tasks", name), wire => wire.TaskDto, ct);
+            var task = await run.Api.GetTaskAsync(name, ct);
             var service = await NameSearch.ServiceAsync(run, task.ServiceId ?? "", ct);
-            return (ApiQuery.Path("tasks", task.Id, "/logs"), service);
+            return (new LogTarget(LogScope.Task, task.Id), service);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {

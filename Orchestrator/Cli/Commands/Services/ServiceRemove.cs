@@ -5,12 +5,12 @@ internal static class ServiceRemove
     public static CliCommand Build() => new("service rm", "Remove services; their tasks stop.", RunAsync)
     {
         Examples = ["swarmnet service rm web"],
-        Names = ArgumentKind.Service,
+        Names = ServiceClient.Kind,
     };
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
     {
-        await NameSearch.WithHintAsync(run, "services", name, path => run.Api.DeleteAsync(path, ct), ct);
+        await NameSearch.WithHintAsync(run, ServiceClient.Kind, name, run.Api.RemoveServiceAsync, ct);
         run.Out.WriteLine(name);
     });
 }

@@ -9,7 +9,7 @@ internal static class ServiceRollback
         Usage = "SERVICE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags =
         [
             .. ConvergenceOptions.Flags(),
@@ -23,7 +23,7 @@ internal static class ServiceRollback
         var name = run.Arguments[0];
         var service = await NameSearch.ServiceAsync(run, name, ct);
         if (run.Count("--to") is { } revision)
-            await ServiceUpdateCalls.DecideAsync(run, service, "rollback", ct, ("to", Invariantly.Text(revision)));
+            await run.Api.RollBackServiceAsync(service, revision, ct);
         else
             await ServiceUpdateCalls.UpdateAsync(run, service, rollback: true, auth: null, ct);
         run.Out.WriteLine(name);

@@ -11,7 +11,7 @@ internal static class ServiceRun
         Usage = "SERVICE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 

@@ -14,7 +14,7 @@ internal static class ServiceScale
         Usage = "SERVICE=REPLICAS [SERVICE=REPLICAS...]",
         MinArguments = 1,
         MaxArguments = CliCommand.Unlimited,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 

@@ -9,7 +9,7 @@ internal static class ServiceTasks
     {
         Examples = ["swarmnet service ps web",
             "swarmnet service ps web --filter desired-state=running --format '{{.Name}} {{.Node}}'"],
-        Names = ArgumentKind.Service,
+        Names = ServiceClient.Kind,
         Flags =
         [
             Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),

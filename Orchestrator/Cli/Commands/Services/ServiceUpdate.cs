@@ -16,7 +16,7 @@ internal static class ServiceUpdate
         Usage = "SERVICE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags =
         [
             .. SpecBuilder.UpdateOptions(), .. ConvergenceOptions.Flags(),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Tasks;
 
 namespace Orchestrator.Cli.Commands.Services;
 
@@ -16,7 +17,7 @@ internal static class ServiceWait
         Usage = "SERVICE",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags =
         [
             Flag.Switch("--exit-code", "End with that code too (default 0, or 1 when it failed)"),
@@ -67,7 +68,7 @@ internal static class ServiceWait
 
     /// <summary>Of the task that failed last; 1 when that one never ran, or was not to blame.</summary>
     private static async Task<int> CodeAsync(Invocation run, ServiceDto service, ulong number, CancellationToken ct) =>
-        (await NameSearch.TasksAsync(run, [new("service", service.Id)], ct))
+        (await run.Api.ListTasksAsync([new("service", service.Id)], ct))
             .Where(task => task.JobIteration?.Index == number && task.Status.State is "failed" or "rejected")
             .MaxBy(task => task.UpdatedAt)?.Status.ContainerStatus?.ExitCode is > 0 and var code ? code : 1;
 }

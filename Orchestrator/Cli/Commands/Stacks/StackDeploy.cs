@@ -19,7 +19,7 @@ internal static class StackDeploy
         Usage = "STACK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Stack,
+        Completes = StackNames.Kind,
         Flags =
         [
             ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags(),
@@ -36,7 +36,7 @@ internal static class StackDeploy
         Usage = "STACK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Stack,
+        Completes = StackNames.Kind,
         Flags = [ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags()],
     };
 

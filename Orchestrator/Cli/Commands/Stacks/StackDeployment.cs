@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Networks;
+using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Model.Words;
 
@@ -16,16 +17,15 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
         foreach (var service in steps.Removed)
         {
             run.Out.WriteLine($"Removing service {service.Spec.Name}");
-            await GuardAsync(service.Spec.Name!, () =>
-                run.Api.DeleteAsync(ApiQuery.Path("services", service.Id), ct));
+            await GuardAsync(service.Spec.Name!, () => run.Api.RemoveServiceAsync(service.Id, ct));
         }
         foreach (var network in steps.Networks)
         {
             run.Out.WriteLine($"Creating network {network.Name}");
             await GuardAsync(network.Name!, () => CreateAsync(network, ct));
         }
-        _secrets = await SendFilesAsync("secret", steps.Secrets, ct);
-        _configs = await SendFilesAsync("config", steps.Configs, ct);
+        _secrets = await SendFilesAsync(TaskFileClient.Secret, steps.Secrets, ct);
+        _configs = await SendFilesAsync(TaskFileClient.Config, steps.Configs, ct);
         await BindFolders.CreateAsync(run, steps.NewFolders, ct);
         await SendServicesAsync(ct);
     }
@@ -42,52 +42,47 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
                 + "stays. Put it right, and run the command again: it goes on from there.")
             {
                 Status = e.Status,
+                Code = e.Code,
             };
         }
     }
 
     private async Task CreateAsync(NetworkCreateDto network, CancellationToken ct)
     {
-        var answer = await run.Api.PostAsync(
-            "/networks/create", ApiBody.Of(network, WireJson.Default.NetworkCreateDto),
-            WireJson.Default.NetworkCreateResponseDto, ct);
+        var answer = await run.Api.CreateNetworkAsync(network, ct);
         if (answer.Warning.Length > 0)
             run.Error.WriteLine($"Warning: {answer.Warning}");
     }
 
     /// <returns>the ids by name</returns>
     private async Task<IReadOnlyDictionary<string, string>> SendFilesAsync(
-        string kind, ImmutableArray<FileStep> files, CancellationToken ct)
+        ArgumentKind kind, ImmutableArray<FileStep> files, CancellationToken ct)
     {
         var ids = new Dictionary<string, string>(FileIds.Before(files), StringComparer.Ordinal);
         foreach (var file in files.Where(file => file.Kind != FileStepKind.None))
         {
-            run.Out.WriteLine($"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind} {file.Name}");
-            await GuardAsync(file.Name, async () => ids[file.Name] = await SendFileAsync($"{kind}s", file, ct));
+            run.Out.WriteLine(
+                $"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}");
+            await GuardAsync(file.Name, async () => ids[file.Name] = await SendFileAsync(kind, file, ct));
         }
         return ids;
     }
 
-    private async Task<string> SendFileAsync(string collection, FileStep file, CancellationToken ct)
+    private async Task<string> SendFileAsync(ArgumentKind kind, FileStep file, CancellationToken ct)
     {
         var wanted = file.Wanted!;
         // A new version keeps what is not sent: also that its data is a template.
         if (file.Kind == FileStepKind.Replace)
             wanted = wanted with { Templating = wanted.Templating ?? new DriverDto { Name = "" } };
-        var body = ApiBody.Of(wanted, WireJson.Default.TaskFileSpecDto);
         if (file.Kind == FileStepKind.Label)
         {
-            await run.Api.PostAsync(
-                ApiQuery.With(
-                    ApiQuery.Path(collection, file.Before!.Id, "/update"),
-                    ("version", Invariantly.Text(file.Before.Version.Index))),
-                body, ct);
-            return file.Before.Id;
+            await run.Api.UpdateFileAsync(kind, file.Before!, wanted, ct);
+            return file.Before!.Id;
         }
-        var path = file.Kind == FileStepKind.Create
-            ? $"/{collection}/create"
-            : ApiQuery.Path(collection, file.Before!.Id, "/versions");
-        return (await run.Api.PostAsync(path, body, WireJson.Default.TaskFileCreateResponseDto, ct)).Id;
+        var created = file.Kind == FileStepKind.Create
+            ? await run.Api.CreateFileAsync(kind, wanted, ct)
+            : await run.Api.CreateFileVersionAsync(kind, file.Before!.Id, wanted, ct);
+        return created.Id;
     }
 
     /// <summary>
@@ -157,6 +152,6 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
     {
         var now = await NameSearch.ServiceAsync(run, wanted.Id, ct);
         var service = now with { Spec = wanted.Spec };
-        return (await ServiceUpdateCalls.CompareAsync(run, service, ct)).Changes.Count > 0 ? service : null;
+        return (await run.Api.CompareServiceAsync(service, ct)).Changes.Count > 0 ? service : null;
     }
 }

@@ -1,4 +1,4 @@
-using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Logs;
 
 namespace Orchestrator.Cli.Commands.Stacks;
@@ -12,17 +12,16 @@ internal static class StackLogs
         Usage = "STACK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Stack,
+        Completes = StackNames.Kind,
         Flags = [.. LogView.Flags()],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var (stack, parameters) = (run.Arguments[0], LogView.Parameters(run));
-        var services = await NameSearch.ServicesAsync(run, StackNames.FilterJson(stack), withStatus: false, ct);
+        var (stack, lines) = (run.Arguments[0], LogView.Selection(run));
+        var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
         if (services.Count == 0)
             throw await StackNames.NothingInAsync(run, stack, ct);
-        return await LogView.ShowAsync(
-            run, parameters, ApiQuery.Path("swarmnet/v1/stacks", stack, "/logs"), services, ct);
+        return await LogView.ShowAsync(run, new LogTarget(LogScope.Stack, stack), lines, services, ct);
     }
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
@@ -8,6 +9,9 @@ namespace Orchestrator.Cli.Commands.Stacks;
 /// <summary>A stack is nothing of its own: what has its name in a label belongs to it.</summary>
 internal static class StackNames
 {
+    public static ArgumentKind Kind { get; } = new("stack", async (api, ct) =>
+        (await api.ListServicesAsync(null, withStatus: false, ct)).Select(Of).OfType<string>());
+
     public static KeyValuePair<string, string> Filter(string stack) => new("label", $"{StackLabels.Namespace}={stack}");
 
     public static string FilterJson(string stack) => FilterSyntax.ToJson([Filter(stack)])!;
@@ -22,8 +26,8 @@ internal static class StackNames
     public static async Task<IReadOnlyList<IGrouping<string, ServiceDto>>> ListAsync(
         Invocation run, CancellationToken ct)
     {
-        var services = await NameSearch.ServicesAsync(
-            run, FilterSyntax.ToJson([new("label", StackLabels.Namespace)]), withStatus: false, ct);
+        var services = await run.Api.ListServicesAsync(
+            FilterSyntax.ToJson([new("label", StackLabels.Namespace)]), withStatus: false, ct);
         return [.. services.GroupBy(service => Of(service) ?? "").OrderBy(stack => stack.Key, NaturalOrder.Instance)];
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Compose;
 
@@ -47,22 +48,22 @@ internal static class StackPreview
         try
         {
             if (step.Before is null)
-                return step with { Placement = await ServiceUpdateCalls.PlaceAsync(run, known, ct) };
-            var change = await ServiceUpdateCalls.CompareAsync(run, step.Before with { Spec = known }, ct);
+                return step with { Placement = await run.Api.PlanPlacementAsync(known, ct) };
+            var change = await run.Api.CompareServiceAsync(step.Before with { Spec = known }, ct);
             var unknown = Unknown(step.Wanted, steps).ToImmutableArray();
             return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
         }
-        catch (CliException e) when (e.ExitCode == ExitCode.Conflict && IsOfStack(e.Message, step, steps))
+        catch (CliException e) when (e.ExitCode == ExitCode.Conflict && IsOfStack(e, step, steps))
         {
             // A port, say, that the other one is about to give up.
             return step with { InTheWay = e.Message };
         }
     }
 
-    private static bool IsOfStack(string message, ServiceStep step, StackSteps steps) =>
+    private static bool IsOfStack(CliException conflict, ServiceStep step, StackSteps steps) =>
         steps.Services.Where(other => other != step).Select(other => other.Name)
             .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
-            .Any(name => message.Contains(name, StringComparison.Ordinal));
+            .Any(name => conflict.ConflictsWith.Contains(name, StringComparer.OrdinalIgnoreCase));
 
     /// <summary>The specification without what is not there yet: the managers would refuse it.</summary>
     private static ServiceSpecDto Known(ServiceSpecDto wanted, StackSteps steps)

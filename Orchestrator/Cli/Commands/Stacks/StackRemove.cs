@@ -1,5 +1,11 @@
+using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Networks;
+using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Placements;
+using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.Services;
+using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Convergence;
 
 namespace Orchestrator.Cli.Commands.Stacks;
@@ -15,7 +21,7 @@ internal static class StackRemove
         "stack rm", "Remove stacks: their services, secrets, configs and networks; volumes stay.", RunAsync)
     {
         Examples = ["swarmnet stack rm shop"],
-        Names = ArgumentKind.Stack,
+        Names = StackNames.Kind,
         Flags = [Flag.Switch("--detach", "Do not wait until the last task has stopped", "-d")],
     };
 
@@ -43,17 +49,22 @@ internal static class StackRemove
     private static async Task<IReadOnlyList<StackThing>> ThingsAsync(Invocation run, string stack, CancellationToken ct)
     {
         var filter = StackNames.FilterJson(stack);
-        var services = await NameSearch.ServicesAsync(run, filter, withStatus: false, ct);
-        var secrets = await NameSearch.TaskFilesAsync(run, "secrets", filter, ct);
-        var configs = await NameSearch.TaskFilesAsync(run, "configs", filter, ct);
-        var networks = await NameSearch.NetworksAsync(run, filter, ct);
+        var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);
+        var secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, filter, ct);
+        var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
+        var networks = await run.Api.ListNetworksAsync(filter, ct);
         return
         [
-            .. Sorted(services.Select(one => new StackThing("service", one.Id, one.Spec.Name ?? one.Id))),
-            .. Sorted(secrets.Select(one => new StackThing("secret", one.Id, one.Spec.Name ?? one.Id))),
-            .. Sorted(configs.Select(one => new StackThing("config", one.Id, one.Spec.Name ?? one.Id))),
-            .. Sorted(networks.Select(one => new StackThing("network", one.Id, one.Name))),
+            .. Sorted(services.Select(one => new StackThing(
+                "service", one.Spec.Name ?? one.Id, api => api.RemoveServiceAsync(one.Id, ct)))),
+            .. Sorted(secrets.Select(one => OfFile(TaskFileClient.Secret, one))),
+            .. Sorted(configs.Select(one => OfFile(TaskFileClient.Config, one))),
+            .. Sorted(networks.Select(one => new StackThing(
+                "network", one.Name, api => api.RemoveNetworkAsync(one.Id, ct)))),
         ];
+
+        StackThing OfFile(ArgumentKind kind, TaskFileDto file) =>
+            new(kind.Word, file.Spec.Name ?? file.Id, api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
     private static IOrderedEnumerable<StackThing> Sorted(IEnumerable<StackThing> things) =>
@@ -66,7 +77,7 @@ internal static class StackRemove
         await run.Out.FlushAsync(ct);
         try
         {
-            await api.DeleteAsync(ApiQuery.Path($"{thing.Kind}s", thing.Id), ct);
+            await thing.RemoveAsync(api);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
@@ -84,10 +95,10 @@ internal static class StackRemove
         var printer = ProgressPrinter.For(run.Context);
         while (true)
         {
-            var tasks = await NameSearch.TasksAsync(run, [StackNames.Filter(stack)], ct);
+            var tasks = await run.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
             if (tasks.Count == 0)
                 return;
-            var lost = (await NameSearch.NodesAsync(run, null, ct)).Where(node => node.Status.State == "down")
+            var lost = (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
                 .Select(node => node.Id).ToHashSet(StringComparer.Ordinal);
             var stopping = tasks.Count(task => !lost.Contains(task.NodeId ?? ""));
             if (stopping == 0)
@@ -101,5 +112,5 @@ internal static class StackRemove
         }
     }
 
-    private sealed record StackThing(string Kind, string Id, string Name);
+    private sealed record StackThing(string Kind, string Name, Func<ApiClient, Task> RemoveAsync);
 }

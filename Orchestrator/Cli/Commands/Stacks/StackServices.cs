@@ -11,7 +11,7 @@ internal static class StackServices
         Usage = "STACK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Stack,
+        Completes = StackNames.Kind,
         Flags = [Flag.Filter("id, label, mode, name"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc()],
     };
 
@@ -19,7 +19,7 @@ internal static class StackServices
     {
         var stack = run.Arguments[0];
         var filters = FilterSyntax.ToJson([.. run.Filters(), StackNames.Filter(stack)]);
-        var services = await NameSearch.ServicesAsync(run, filters, withStatus: !run.IsOn("--quiet"), ct);
+        var services = await run.Api.ListServicesAsync(filters, withStatus: !run.IsOn("--quiet"), ct);
         if (services.Count == 0)
             run.Error.WriteLine($"Nothing found in stack: {stack}");
         else

@@ -1,5 +1,7 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Networks;
+using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Compose;
 
@@ -8,8 +10,6 @@ namespace Orchestrator.Cli.Commands.Stacks;
 /// <summary>What the cluster has, as far as a stack may be made of it.</summary>
 internal sealed record StackState
 {
-    private const string OtherData = "only updates to Labels";
-
     /// <summary>Those whose names begin with that of the stack; others' services may be among them.</summary>
     public IReadOnlyList<ServiceDto> Services { get; init; } = [];
 
@@ -25,20 +25,20 @@ internal sealed record StackState
     public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, CancellationToken ct)
     {
         var named = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
-        var secrets = await FilesAsync(run, "secrets", plan.Secrets, ct);
+        var secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct);
         return new StackState
         {
-            Services = await NameSearch.ServicesAsync(run, named, withStatus: false, ct),
-            Networks = await NameSearch.NetworksAsync(run, null, ct),
+            Services = await run.Api.ListServicesAsync(named, withStatus: false, ct),
+            Networks = await run.Api.ListNetworksAsync(null, ct),
             Secrets = secrets,
-            Configs = await FilesAsync(run, "configs", plan.Configs, ct),
+            Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
             OtherSecrets = await OtherAsync(run, plan.Secrets, secrets, ct),
         };
     }
 
     private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(
-        Invocation run, string collection, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
-        planned.IsEmpty ? [] : await NameSearch.TaskFilesAsync(run, collection, null, ct);
+        Invocation run, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
+        planned.IsEmpty ? [] : await run.Api.ListFilesAsync(kind, null, ct);
 
     private static async Task<IReadOnlySet<string>> OtherAsync(
         Invocation run, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
@@ -58,15 +58,13 @@ internal sealed record StackState
     private static async Task<bool> HasAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
-        var path = ApiQuery.With(
-            ApiQuery.Path("secrets", secret.Id, "/update"), ("version", Invariantly.Text(secret.Version.Index)));
         var same = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
         try
         {
-            await run.Api.PostAsync(path, ApiBody.Of(same, WireJson.Default.TaskFileSpecDto), ct);
+            await run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, same, ct);
             return true;
         }
-        catch (CliException e) when (e.Message.Contains(OtherData, StringComparison.Ordinal))
+        catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)
         {
             return false;
         }

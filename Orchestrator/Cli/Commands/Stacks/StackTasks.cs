@@ -11,7 +11,7 @@ internal static class StackTasks
         Usage = "STACK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Stack,
+        Completes = StackNames.Kind,
         Flags =
         [
             Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),

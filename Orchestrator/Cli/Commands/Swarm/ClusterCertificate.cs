@@ -10,7 +10,7 @@ internal static class ClusterCertificate
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var swarm = await run.Api.GetAsync("/swarm", wire => wire.SwarmDto, ct);
+        var swarm = await run.Api.GetSwarmAsync(ct);
         run.Out.WriteLine((swarm.TlsInfo.TrustRoot ?? "").TrimEnd('\n'));
         return ExitCode.Ok;
     }

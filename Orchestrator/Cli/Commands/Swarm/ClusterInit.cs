@@ -1,5 +1,5 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Nodes;
 
 namespace Orchestrator.Cli.Commands.Swarm;
 
@@ -50,8 +50,7 @@ internal static class ClusterInit
         };
         if (request.ForceNewCluster)
             await WarnOfLeaderAsync(run, ct);
-        var id = await run.Api.PostAsync(
-            "/swarm/init", ApiBody.Of(request, WireJson.Default.SwarmInitDto), WireJson.Default.String, ct);
+        var id = await run.Api.InitSwarmAsync(request, ct);
         if (request.ForceNewCluster)
         {
             WriteForced(run.Error, id);
@@ -73,7 +72,7 @@ internal static class ClusterInit
     {
         try
         {
-            var nodes = await run.Api.GetAsync("/nodes", wire => wire.IReadOnlyListNodeDto, ct);
+            var nodes = await run.Api.ListNodesAsync(null, ct);
             var managers = nodes.Where(node => node.ManagerStatus is not null).ToArray();
             if (managers.Length > 1 && managers.FirstOrDefault(node => node.ManagerStatus!.Leader) is { } leader)
                 run.Error.WriteLine($"Warning: the cluster has a leader, {leader.Description.Hostname}, and works "

@@ -41,7 +41,7 @@ internal static class ClusterJoinCommand
             Availability = run.Choice("--availability", "active", "pause", "drain"),
         };
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
-        await api.PostAsync("/swarm/join", ApiBody.Of(request, WireJson.Default.SwarmJoinDto), ct);
+        await api.JoinSwarmAsync(request, ct);
         var own = await NameSearch.OwnPartAsync(run, ct);
         var role = own.ControlAvailable ? "manager" : "worker";
         run.Error.WriteLine($"This host joined the cluster as a {role}, as node {own.NodeId}.");

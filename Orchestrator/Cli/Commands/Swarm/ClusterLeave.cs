@@ -16,7 +16,7 @@ internal static class ClusterLeave
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
-        await api.PostAsync(ApiQuery.With("/swarm/leave", ("force", run.IsOn("--force") ? "1" : null)), null, ct);
+        await api.LeaveSwarmAsync(run.IsOn("--force"), ct);
         run.Error.WriteLine("This host left the cluster.");
         return ExitCode.Ok;
     }

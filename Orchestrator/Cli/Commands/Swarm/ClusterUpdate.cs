@@ -1,6 +1,3 @@
-using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
-
 namespace Orchestrator.Cli.Commands.Swarm;
 
 internal static class ClusterUpdate
@@ -13,11 +10,10 @@ internal static class ClusterUpdate
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var swarm = await run.Api.GetAsync("/swarm", wire => wire.SwarmDto, ct);
+        var swarm = await run.Api.GetSwarmAsync(ct);
         if (!ClusterSettings.Apply(run, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
-        var path = ApiQuery.With("/swarm/update", ("version", Invariantly.Text(swarm.Version.Index)));
-        await run.Api.PostAsync(path, ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
+        await run.Api.UpdateSwarmAsync(swarm, ct);
         run.Error.WriteLine(
             "The cluster is updated. Tasks stay where they are, unless a node may promise less than it did.");
         return ExitCode.Ok;

@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Swarm;
@@ -16,7 +15,7 @@ internal static class JoinTokenCommand
         Usage = "worker|manager",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.JoinRole,
+        Choices = [Worker, Manager],
         Flags =
         [
             Flag.Switch("--rotate", "Replace the token: the old one lets nobody in any more"),
@@ -36,14 +35,14 @@ internal static class JoinTokenCommand
         if (!run.IsOn("--quiet"))
             await PrintAsync(run, role, ct);
         else
-            run.Out.WriteLine(TokenOf(await SwarmAsync(run, ct), role));
+            run.Out.WriteLine(TokenOf(await run.Api.GetSwarmAsync(ct), role));
         return ExitCode.Ok;
     }
 
     /// <summary>The command on stdout, ready to be copied or piped; what it is about on stderr.</summary>
     public static async Task PrintAsync(Invocation run, string role, CancellationToken ct)
     {
-        var token = TokenOf(await SwarmAsync(run, ct), role);
+        var token = TokenOf(await run.Api.GetSwarmAsync(ct), role);
         var self = await NameSearch.NodeAsync(run, NameSearch.Self, ct);
         if (self.ManagerStatus?.Addr is not { Length: > 0 } address)
         {
@@ -61,19 +60,10 @@ internal static class JoinTokenCommand
 
     private static async Task RotateAsync(Invocation run, string role, CancellationToken ct)
     {
-        var swarm = await SwarmAsync(run, ct);
-        var path = ApiQuery.With(
-            "/swarm/update",
-            ("version", Invariantly.Text(swarm.Version.Index)),
-            ("rotateWorkerToken", role == Worker ? "true" : "false"),
-            ("rotateManagerToken", role == Manager ? "true" : "false"),
-            ("rotateManagerUnlockKey", "false"));
-        await run.Api.PostAsync(path, ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
+        var swarm = await run.Api.GetSwarmAsync(ct);
+        await run.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
         run.Error.WriteLine($"The {role} join token is replaced.");
     }
-
-    private static Task<SwarmDto> SwarmAsync(Invocation run, CancellationToken ct) =>
-        run.Api.GetAsync("/swarm", wire => wire.SwarmDto, ct);
 
     private static string TokenOf(SwarmDto swarm, string role) =>
         (role == Manager ? swarm.JoinTokens?.Manager : swarm.JoinTokens?.Worker) is { Length: > 0 } token

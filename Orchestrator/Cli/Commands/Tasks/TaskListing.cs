@@ -1,4 +1,6 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Nodes;
+using Orchestrator.Cli.Commands.Services;
 
 namespace Orchestrator.Cli.Commands.Tasks;
 
@@ -9,7 +11,7 @@ internal static class TaskListing
     public static async Task<IReadOnlyList<TaskRow>> RowsAsync(
         Invocation run, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
     {
-        var tasks = await NameSearch.TasksAsync(run, filters, ct);
+        var tasks = await run.Api.ListTasksAsync(filters, ct);
         if (tasks.Count == 0)
             return [];
         var names = named ? await NamesAsync(run, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
@@ -19,9 +21,9 @@ internal static class TaskListing
     private static async Task<Dictionary<string, string>> NamesAsync(Invocation run, CancellationToken ct)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var service in await NameSearch.ServicesAsync(run, null, false, ct))
+        foreach (var service in await run.Api.ListServicesAsync(null, false, ct))
             names[service.Id] = service.Spec.Name ?? service.Id;
-        foreach (var node in await NameSearch.NodesAsync(run, null, ct))
+        foreach (var node in await run.Api.ListNodesAsync(null, ct))
             names[node.Id] = NameSearch.NameOf(node);
         return names;
     }

@@ -1,4 +1,3 @@
-using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Convergence;
 using Orchestrator.Cli.Rendering;
 
@@ -35,11 +34,11 @@ internal static class TopCommand
         var view = new ListView<UsageRow>(Columns(subject), [.. Shown(subject), .. Common]);
         var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
-        var before = await ReadAsync(run, ct);
+        var before = await run.Api.GetUsageAsync(ct);
         while (true)
         {
             await Task.Delay(Pause, run.Context.Clock, ct);
-            var now = await ReadAsync(run, ct);
+            var now = await run.Api.GetUsageAsync(ct);
             var rows = RowsOf(subject, new UseRows(before, now));
             if (!live)
             {
@@ -50,9 +49,6 @@ internal static class TopCommand
             before = now;
         }
     }
-
-    private static Task<UsageDto> ReadAsync(Invocation run, CancellationToken ct) =>
-        run.Api.GetAsync("/swarmnet/v1/usage", wire => wire.UsageDto, ct);
 
     private static IReadOnlyList<UsageRow> RowsOf(string subject, UseRows rows) =>
     [

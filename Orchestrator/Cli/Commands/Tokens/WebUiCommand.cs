@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Primitives;
 
@@ -8,8 +7,6 @@ namespace Orchestrator.Cli.Commands.Tokens;
 /// <summary>Opens the page of the cluster, and says who else may.</summary>
 internal static class WebUiCommand
 {
-    private const string Tokens = "/swarmnet/v1/page/tokens";
-
     public static CliCommand Build() => new(
         "ui", "Open the page of the cluster in a browser.", RunAsync)
     {
@@ -33,7 +30,7 @@ internal static class WebUiCommand
     {
         foreach (var id in run.List("--revoke"))
         {
-            await run.Api.DeleteAsync(ApiQuery.Path(Tokens[1..], id), ct);
+            await run.Api.RevokeTokenAsync(id, ct);
             run.Out.WriteLine(id);
         }
         if (run.IsOn("--ls"))
@@ -50,17 +47,16 @@ internal static class WebUiCommand
             new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, run.Now)),
             new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - run.Now).ToLowerInvariant()),
         ], ["ID", "May", "CreatedAt", "ExpiresAt"])
-        .Write(
-            run.Out, await run.Api.GetAsync(Tokens, wire => wire.IReadOnlyListPageTokenDto, ct), run.Text("--format"));
+        .Write(run.Out, await run.Api.ListTokensAsync(ct), run.Text("--format"));
 
     private static async Task OpenAsync(Invocation run, CancellationToken ct)
     {
         var looksOnly = run.IsOn("--look-only");
-        var token = await run.Api.PostAsync(Tokens, ApiBody.Of(new PageTokenRequestDto
+        var token = await run.Api.CreateTokenAsync(new PageTokenRequestDto
         {
             Seconds = run.Parse("--for", ParseSeconds) ?? 0,
             LooksOnly = looksOnly,
-        }, WireJson.Default.PageTokenRequestDto), WireJson.Default.PageTokenDto, ct);
+        }, ct);
         var address = token.Address!;
         var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenPage(address);
         run.Error.WriteLine($"{(isOpen ? "A browser opens this" : "Open this in a browser")}. Whoever has the address "

@@ -3,23 +3,15 @@ using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Commands.Volumes;
 
-/// <summary>Requests to the volume API.</summary>
+/// <summary>Volume queries that tolerate a missing volume or an older manager.</summary>
 internal static class VolumeCalls
 {
-    private const string Collection = "swarmnet/v1/volumes";
-
-    public static string PathOf(string name, string suffix = "") => ApiQuery.Path(Collection, name, suffix);
-
-    /// <param name="node">null: of all nodes</param>
-    public static Task<IReadOnlyList<ClusterVolumeDto>> ListAsync(ApiClient api, string? node, CancellationToken ct) =>
-        api.GetAsync(ApiQuery.With($"/{Collection}", ("node", node)), wire => wire.IReadOnlyListClusterVolumeDto, ct);
-
     /// <returns>none if the volume does not exist</returns>
     public static async Task<IReadOnlyList<VolumeCopyDto>> CopiesAsync(ApiClient api, string name, CancellationToken ct)
     {
         try
         {
-            return (await api.GetAsync(PathOf(name), wire => wire.ClusterVolumeDto, ct)).Copies;
+            return (await api.GetVolumeAsync(name, ct)).Copies;
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
@@ -34,7 +26,7 @@ internal static class VolumeCalls
         try
         {
             return string.Concat(
-                from volume in await ListAsync(api, node, ct)
+                from volume in await api.ListVolumesAsync(node, ct)
                 from copy in volume.Copies
                 where copy.Slots.Count > 0
                 select $"Warning: volume {volume.Name} stays on node {copy.Node}.{Outlook(volume.Name, copy)}\n");

@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Commands.Volumes;
 
@@ -14,7 +13,7 @@ internal static class VolumeChanges
         (run, ct) => BatchRun.EachAsync(run, name => RemoveAsync(run, name, ct)))
     {
         Examples = ["swarmnet volume rm shop_data", "swarmnet volume rm --stale shop_data"],
-        Names = ArgumentKind.Volume,
+        Names = VolumeClient.Kind,
         Flags =
         [
             Flag.Text("--node", "Delete only the copies on this node", "node"),
@@ -28,7 +27,7 @@ internal static class VolumeChanges
         (run, ct) => BatchRun.EachAsync(run, name => ResetAsync(run, name, ct)))
     {
         Examples = ["swarmnet volume reset shop_data", "swarmnet volume reset --node node3 shop_data"],
-        Names = ArgumentKind.Volume,
+        Names = VolumeClient.Kind,
         Flags =
         [
             Flag.Text("--node", "Use the existing Docker volume on this node instead of an empty one", "node"),
@@ -38,9 +37,7 @@ internal static class VolumeChanges
 
     private static async Task ResetAsync(Invocation run, string name, CancellationToken ct)
     {
-        var path = ApiQuery.With(
-            VolumeCalls.PathOf(name, "/reset"), ("node", run.Text("--node")), ("copy", run.Text("--copy")));
-        await run.Api.PostAsync(path, body: null, ct);
+        await run.Api.ResetVolumeAsync(name, run.Text("--node"), run.Text("--copy"), ct);
         foreach (var copy in await VolumeCalls.CopiesAsync(run.Api, name, ct))
             run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Removing ? "no longer used" : "current"));
@@ -56,8 +53,7 @@ internal static class VolumeChanges
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && run.IsOn("--force"))
             return;
-        await run.Api.DeleteAsync(
-            ApiQuery.With(VolumeCalls.PathOf(name), ("node", node), ("stale", onlyStale ? "1" : null)), ct);
+        await run.Api.RemoveVolumeAsync(name, node, onlyStale, ct);
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
         while (true)
         {

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
 
@@ -18,19 +17,17 @@ internal static class VolumeListing
     public static CliCommand BuildInspect() => new(
         "volume inspect", "Show the details of volumes.", (run, ct) => InspectRun.ShowAsync(
             run,
-            name => NameSearch.WithHintAsync(
-                run, "volumes", name, _ => run.Api.GetJsonAsync(VolumeCalls.PathOf(name), ct), ct),
-            TemplateSchema.Of(WireJson.Default.ClusterVolumeDto),
-            json => Write(run, json.Deserialize(WireJson.Default.ClusterVolumeDto)!)))
+            name => NameSearch.WithHintAsync(run, VolumeClient.Kind, name, run.Api.InspectVolumeAsync, ct),
+            volume => Write(run, volume)))
     {
         Examples = ["swarmnet volume inspect --pretty shop_data"],
-        Names = ArgumentKind.Volume,
+        Names = VolumeClient.Kind,
         Flags = InspectRun.Flags("{{.Node}}"),
     };
 
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {
-        var volumes = (await VolumeCalls.ListAsync(run.Api, run.Text("--node"), ct))
+        var volumes = (await run.Api.ListVolumesAsync(run.Text("--node"), ct))
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
         if (run.IsOn("--quiet"))
             volumes.ForEach(volume => run.Out.WriteLine(volume.Name));

@@ -1,5 +1,5 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands.Webhooks;
@@ -7,8 +7,6 @@ namespace Orchestrator.Cli.Commands.Webhooks;
 /// <summary>Secret addresses through which a registry or a pipeline gives a service new images.</summary>
 internal static class DeployWebhookCommand
 {
-    private const string Collection = "service-hooks";
-
     private static readonly string[] Shown = ["ID", "Service", "CreatedAt"];
 
     public static CliCommand Build() => new(
@@ -22,7 +20,7 @@ internal static class DeployWebhookCommand
         ],
         Usage = "SERVICE | --ls [SERVICE] | --rm ID [ID...]",
         MaxArguments = CliCommand.Unlimited,
-        Completes = ArgumentKind.Service,
+        Completes = ServiceClient.Kind,
         Flags =
         [
             Flag.Switch("--ls", "List the hooks of a service, or of all; no address is shown again"),
@@ -50,8 +48,7 @@ internal static class DeployWebhookCommand
     private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
     {
         var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
-        var hook = await run.Api.PostAsync(
-            ApiQuery.With($"/{Collection}/create", ("service", service.Id)), null, WireJson.Default.ServiceHookDto, ct);
+        var hook = await run.Api.CreateDeployWebhookAsync(service.Id, ct);
         run.Error.WriteLine($"Whoever posts to this address updates {hook.ServiceName}. It is not shown again:");
         await run.Error.FlushAsync(ct);
         run.Out.WriteLine(hook.Address + hook.Path);
@@ -64,15 +61,14 @@ internal static class DeployWebhookCommand
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {
         var service = run.Arguments.Count > 0 ? (await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id : null;
-        var hooks = await run.Api.GetAsync(
-            ApiQuery.With($"/{Collection}", ("service", service)), wire => wire.IReadOnlyListServiceHookDto, ct);
+        var hooks = await run.Api.ListDeployWebhooksAsync(service, ct);
         new ListView<ServiceHookDto>(Columns(run.Now), Shown).Write(run.Out, hooks, run.Text("--format"));
         return ExitCode.Ok;
     }
 
     private static Task<int> RemoveAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async id =>
     {
-        await run.Api.DeleteAsync(ApiQuery.Path(Collection, id), ct);
+        await run.Api.RemoveDeployWebhookAsync(id, ct);
         run.Out.WriteLine(id);
     });
 

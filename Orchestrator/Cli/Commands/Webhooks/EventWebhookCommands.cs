@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
 
@@ -7,29 +6,26 @@ namespace Orchestrator.Cli.Commands.Webhooks;
 /// <summary>Shows and removes hooks for events.</summary>
 internal static class EventWebhookCommands
 {
-    private const string Collection = "hooks";
-
     public static CliCommand BuildInspect() => new(
         "hook inspect", "Show everything about hooks but their secrets.", (run, ct) => InspectRun.ShowAsync(
             run,
-            name => NameSearch.WithHintAsync(run, Collection, name, path => run.Api.GetJsonAsync(path, ct), ct),
-            TemplateSchema.Of(WireJson.Default.HookDto),
-            json => Write(run, json.Deserialize(WireJson.Default.HookDto)!)))
+            name => NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, run.Api.InspectEventWebhookAsync, ct),
+            hook => Write(run, hook)))
     {
         Examples = ["swarmnet hook inspect --pretty alarm"],
-        Names = ArgumentKind.Hook,
+        Names = EventWebhookClient.Kind,
         Flags = InspectRun.Flags("{{.Spec.Url}}"),
     };
 
     public static CliCommand BuildRemove() => new("hook rm", "Remove hooks: nothing more is sent.", (run, ct) =>
         BatchRun.EachAsync(run, async name =>
         {
-            await NameSearch.WithHintAsync(run, Collection, name, path => run.Api.DeleteAsync(path, ct), ct);
+            await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, run.Api.RemoveEventWebhookAsync, ct);
             run.Out.WriteLine(name);
         }))
     {
         Examples = ["swarmnet hook rm alarm"],
-        Names = ArgumentKind.Hook,
+        Names = EventWebhookClient.Kind,
     };
 
     private static void Write(Invocation run, HookDto hook)

@@ -1,6 +1,5 @@
 using System.Text;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Commands.Webhooks;
 
@@ -40,9 +39,7 @@ internal static class EventWebhookCreate
             Secret = run.Text("--secret-file") is { } file ? Read(run, file) : null,
             AllowLocal = run.IsOn("--allow-local"),
         };
-        var answer = await run.Api.PostAsync(
-            "/hooks/create", ApiBody.Of(request, WireJson.Default.HookSpecDto),
-            WireJson.Default.HookCreateResponseDto, ct);
+        var answer = await run.Api.CreateEventWebhookAsync(request, ct);
         if (answer.Secret is null)
         {
             run.Out.WriteLine(answer.Id);

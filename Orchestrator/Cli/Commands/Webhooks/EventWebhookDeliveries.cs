@@ -1,7 +1,5 @@
 using System.Globalization;
-using System.Text.Json;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands.Webhooks;
@@ -16,7 +14,7 @@ internal static class EventWebhookDeliveries
         Usage = "HOOK",
         MinArguments = 1,
         MaxArguments = 1,
-        Completes = ArgumentKind.Hook,
+        Completes = EventWebhookClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
@@ -27,18 +25,17 @@ internal static class EventWebhookDeliveries
         Usage = "HOOK [PLACE]",
         MinArguments = 1,
         MaxArguments = 2,
-        Completes = ArgumentKind.Hook,
+        Completes = EventWebhookClient.Kind,
         Flags = [Flag.Text("--from", "Send the event of this place and all behind it", "place")],
     };
 
     private static async Task<int> ShowAsync(Invocation run, CancellationToken ct)
     {
         var isJson = run.Choice("--format", "table", "json") == "json";
-        var all = await NameSearch.WithHintAsync(run, "hooks", run.Arguments[0], path => run.Api.GetAsync(
-            $"{path}/deliveries", wire => wire.IReadOnlyListHookDeliveryDto, ct), ct);
+        var all = await NameSearch.WithHintAsync(
+            run, EventWebhookClient.Kind, run.Arguments[0], run.Api.ListDeliveriesAsync, ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(
-                JsonSerializer.SerializeToNode(all, WireJson.Default.IReadOnlyListHookDeliveryDto)));
+            run.Out.WriteLine(JsonText.Indented(EventWebhookClient.ToJson(all)));
         else
             Write(run, all);
         return ExitCode.Ok;
@@ -73,8 +70,8 @@ internal static class EventWebhookDeliveries
                 "which events are to be sent?", "in \"swarmnet hook redeliver\"",
                 $"One: swarmnet hook redeliver {name} PLACE. All from one on: --from PLACE. Places are shown by "
                 + $"swarmnet hook deliveries {name}.");
-        await NameSearch.WithHintAsync(run, "hooks", name, path => run.Api.PostAsync(
-            ApiQuery.With($"{path}/redeliver", ("place", place), ("from", from)), null, ct), ct);
+        await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, (id, token) =>
+            run.Api.RedeliverEventsAsync(id, place, from, token), ct);
         run.Out.WriteLine(name);
         return ExitCode.Ok;
     }

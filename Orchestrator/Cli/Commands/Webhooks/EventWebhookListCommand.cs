@@ -15,7 +15,7 @@ internal static class EventWebhookListCommand
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var hooks = (await NameSearch.HooksAsync(run, ct))
+        var hooks = (await run.Api.ListEventWebhooksAsync(ct))
             .OrderBy(hook => hook.Spec.Name, NaturalOrder.Instance).ToList();
         if (run.IsOn("--quiet"))
             foreach (var hook in hooks)

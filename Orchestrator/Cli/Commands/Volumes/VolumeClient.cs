@@ -1,0 +1,36 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+
+namespace Orchestrator.Cli.Commands.Volumes;
+
+/// <summary>API calls for volumes.</summary>
+internal static class VolumeClient
+{
+    private const string Collection = "swarmnet/v1/volumes";
+
+    public static ArgumentKind Kind { get; } = new("volume", async (api, ct) =>
+        (await api.ListVolumesAsync(null, ct)).Select(volume => volume.Name));
+
+    /// <param name="node">null: all nodes</param>
+    public static Task<IReadOnlyList<ClusterVolumeDto>> ListVolumesAsync(
+        this ApiClient api, string? node, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.With($"/{Collection}", ("node", node)), () => VolumeJson.Wire.IReadOnlyListClusterVolumeDto, ct);
+
+    public static Task<ClusterVolumeDto> GetVolumeAsync(this ApiClient api, string name, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
+
+    public static Task<ApiDocument<ClusterVolumeDto>> InspectVolumeAsync(
+        this ApiClient api, string name, CancellationToken ct) =>
+        api.GetDocumentAsync(ApiQuery.Path(Collection, name), () => VolumeJson.Wire.ClusterVolumeDto, ct);
+
+    public static Task ResetVolumeAsync(
+        this ApiClient api, string name, string? node, string? copy, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name, "/reset"), ("node", node), ("copy", copy)), body: null, ct);
+
+    public static Task RemoveVolumeAsync(
+        this ApiClient api, string name, string? node, bool onlyStale, CancellationToken ct) =>
+        api.DeleteAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name), ("node", node), ("stale", onlyStale ? "1" : null)), ct);
+}
