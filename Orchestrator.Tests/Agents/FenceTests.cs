@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Agents;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Agents;
@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Agents;
 internal sealed class FenceTests
 {
     private static readonly Assignment Exclusive =
-        Assignments.Of(1) with { ServiceLabels = StringMap.Empty.Add(LabelNames.Exclusive, "true") };
+        Assignments.Of(1) with { ServiceLabels = StringMap.Empty.Add(ServiceOptions.Exclusive.Label, "true") };
 
     private readonly CancellationTokenSource _stop = new();
     private HostUptime _now;

@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
 using Orchestrator.Tests.Builders;
 
@@ -16,7 +16,7 @@ internal sealed class TaskProberTests
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => No;
-        rig.Worker.Apply(Assignments.Complete(1, Asked(LabelNames.Ready)));
+        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 2);
         Assert.That(rig.StatusOf(1), Has.Property("State").EqualTo(TaskState.Starting)
             .And.Property("Message").EqualTo("waiting until it is ready").And.Property("Error").Empty);
@@ -42,7 +42,7 @@ internal sealed class TaskProberTests
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => new CommandEnd(null, "");
-        rig.Worker.Apply(Assignments.Complete(1, Asked(LabelNames.Ready)));
+        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 15);
         await UntilErrorAsync(rig, "not ready: its command has not ended in 5s");
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Starting));
@@ -52,7 +52,7 @@ internal sealed class TaskProberTests
     public async Task A_task_that_is_not_alive_any_more_is_stopped_for_it()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Worker.Apply(Assignments.Complete(1, Asked(LabelNames.Live)));
+        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Liveness.Prefix)));
         await rig.UntilAsync(1, TaskState.Running);
         await PassAsync(rig, 1);
         rig.Runtime.Answer = _ => No;
@@ -67,7 +67,7 @@ internal sealed class TaskProberTests
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is gone");
-        rig.Worker.Apply(Assignments.Complete(1, Asked(LabelNames.Live)));
+        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Liveness.Prefix)));
         await rig.UntilAsync(1, TaskState.Running);
         await PassAsync(rig, 5);
         Assert.That((rig.StatusOf(1)!.State, rig.StatusOf(1)!.Error), Is.EqualTo((TaskState.Running, "")));
@@ -78,7 +78,7 @@ internal sealed class TaskProberTests
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => throw new RuntimeException(RuntimeFailure.Unavailable, "exec is forbidden");
-        rig.Worker.Apply(Assignments.Complete(1, Asked(LabelNames.Ready)));
+        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 3);
         await UntilErrorAsync(rig, "not ready: it could not be asked: exec is forbidden");
         rig.Runtime.Answer = _ => Yes;

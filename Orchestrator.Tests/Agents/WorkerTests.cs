@@ -1,6 +1,6 @@
 using Orchestrator.Agents;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
 using Orchestrator.Tests.Builders;
 
@@ -329,7 +329,7 @@ internal sealed class WorkerTests
                 : Task.CompletedTask;
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of(), Assignments.Of(2) with
         {
-            ServiceLabels = StringMap.Empty.Add(LabelNames.NetworkFrom, "s"),
+            ServiceLabels = StringMap.Empty.Add(ServiceOptions.NetworkFrom.Label, "s"),
             Shared = [new SharedTask { Service = "s", TaskId = Assignments.Id(1) }],
         }));
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(250));
@@ -358,7 +358,7 @@ internal sealed class WorkerTests
         };
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of(), Assignments.Of(2) with
         {
-            ServiceLabels = StringMap.Empty.Add(LabelNames.VolumesFrom, "s"),
+            ServiceLabels = StringMap.Empty.Add(ServiceOptions.VolumesFrom.Label, "s"),
             Shared = [new SharedTask { Service = "s", TaskId = Assignments.Id(1) }],
         }));
         await rig.UntilAsync(1, TaskState.Running);

@@ -145,13 +145,22 @@ public sealed class DockerCliTests
     }
 
     [Test]
+    public async Task An_unknown_option_is_printed_as_a_warning()
+    {
+        var created = await RunAsync("service", "create", "-d", "--no-resolve-image", "--name", "web", "-l", "swarmnet.exclusiv=true", "app:1");
+        Assert.That(created!.Error, Does.Contain("Did you mean swarmnet.exclusive?"));
+        var updated = await RunAsync("service", "update", "-d", "--label-add", "swarmnet.priorty=1", "web");
+        Assert.That(updated!.Error, Does.Contain("Did you mean swarmnet.priority?"));
+    }
+
+    [Test]
     public async Task Errors_are_printed_as_sentences()
     {
         var refused = await RunAsync("service", "create", "-d", "--no-resolve-image", "--mode", "global",
             "--label", "swarmnet.schedule=@daily", "app:1");
         Assert.That(refused!.Exit, Is.EqualTo(1));
         Assert.That(refused.Error,
-            Is.EqualTo("Error response from daemon: label swarmnet.schedule: only jobs have it: need mode replicated-job or global-job"));
+            Is.EqualTo("Error response from daemon: label swarmnet.schedule: requires mode replicated-job or global-job"));
     }
 
     [Test]

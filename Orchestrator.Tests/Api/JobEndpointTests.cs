@@ -1,6 +1,6 @@
 using System.Globalization;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -49,7 +49,7 @@ public sealed class JobEndpointTests
             Spec = new ServiceSpec
             {
                 Name = "job",
-                Labels = StringMap.Empty.Add(LabelNames.Schedule, "0 3 1 * MON"),
+                Labels = StringMap.Empty.Add(ServiceOptions.Schedule.Label, "0 3 1 * MON"),
                 Mode = new ServiceMode { Kind = ModeKind.ReplicatedJob },
                 Template = new TaskTemplate { Container = new ContainerSpec { Image = "app" } },
             },
@@ -86,7 +86,7 @@ public sealed class JobEndpointTests
 
     private string NextDays()
     {
-        Assert.That(JobSchedule.TryParse(JobPolicy.Of(_host.State.ServiceNamed("job")!.Spec), out var schedule, out _));
+        Assert.That(JobSchedule.TryParse(_host.State.ServiceNamed("job")!.Spec, out var schedule, out _));
         var first = schedule!.NextAfter(Friday)!.Value;
         return string.Create(CultureInfo.InvariantCulture, $"{first:MM-dd} {schedule.NextAfter(first):MM-dd}");
     }

@@ -9,7 +9,7 @@ public sealed class PublishNotReadyTests
     [TestCase("true", AgentAbilities.PublishNotReady, 201, "ID")]
     [TestCase("false", AgentAbilities.None, 201, "ID")]
     [TestCase("true", AgentAbilities.None, 503, "runs an older version")]
-    [TestCase("yes", AgentAbilities.PublishNotReady, 400, "need true or false")]
+    [TestCase("yes", AgentAbilities.PublishNotReady, 400, "expected true or false")]
     public async Task The_label_needs_a_valid_value_and_nodes_that_support_it(
         string value, AgentAbilities abilities, int status, string text)
     {

@@ -85,6 +85,6 @@ public sealed class RebalanceEndpointTests
             """);
         Assert.That(answer.Status, Is.EqualTo(status), answer.Body);
         if (status == 400)
-            Assert.That(answer.Message, Is.EqualTo("label swarmnet.rebalance: unknown value 'always', need auto or off"));
+            Assert.That(answer.Message, Is.EqualTo("label swarmnet.rebalance: invalid value 'always': expected auto or off"));
     }
 }

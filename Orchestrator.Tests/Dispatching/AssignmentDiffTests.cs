@@ -1,6 +1,6 @@
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -200,7 +200,7 @@ public sealed class AssignmentDiffTests
         Add("a", TaskState.Assigned);
         Assert.That(Diff(AssignmentView.Nothing).Put.Single().Pull, Is.EqualTo(PullPolicy.Always));
         var now = plane.State.Service(service)!;
-        plane.Apply(Change.Update(now with { Spec = now.Spec with { Labels = now.Spec.Labels.SetItem(LabelNames.Pull, "never") } }));
+        plane.Apply(Change.Update(now with { Spec = now.Spec with { Labels = now.Spec.Labels.SetItem(ServiceOptions.Pull.Label, "never") } }));
         Assert.That(Diff(AssignmentView.Nothing).Put.Single().Pull, Is.EqualTo(PullPolicy.Never));
     }
 

@@ -1,5 +1,6 @@
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -274,7 +275,7 @@ public sealed class NodeLivenessTests
     {
         var service = plane.AddService(name, 0, spec => spec with
         {
-            Labels = exclusive ? StringMap.Empty.Add(LabelNames.Exclusive, "true") : StringMap.Empty,
+            Labels = exclusive ? StringMap.Empty.Add(ServiceOptions.Exclusive.Label, "true") : StringMap.Empty,
             Template = spec.Template with
             {
                 Container = spec.Template.Container with { StopGracePeriod = TimeSpan.FromSeconds(grace) },

@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Tests.Model;
 
@@ -16,43 +16,43 @@ public sealed class ProbingTests
     [TestCase("cmd", "pg_isready -q", ProbeWay.Command, "pg_isready -q")]
     public void A_question_may_be_written_as_people_write_it(string way, string text, ProbeWay expected, string target)
     {
-        var spec = SpecOf((LabelNames.Live + way, text));
-        Assert.That(Probing.ProblemOf(spec), Is.Null);
-        var probe = Probing.Of(spec.Labels, LabelNames.Live)!;
+        var spec = SpecOf(("swarmnet.live." + way, text));
+        Assert.That(OptionRules.Validate(spec), Is.Null);
+        var probe = ServiceOptions.Liveness.Read(spec.Labels)!;
         Assert.That((probe.Way, probe.Target), Is.EqualTo((expected, target)));
-        Assert.That(Probing.Of(spec.Labels, LabelNames.Ready), Is.Null);
+        Assert.That(ServiceOptions.Readiness.Read(spec.Labels), Is.Null);
     }
 
-    [TestCase("http", "example.com/healthz", "need a port and path of the task itself")]
-    [TestCase("http", "ftp://localhost/x", "need a port and path of the task itself")]
-    [TestCase("http", "", "need a port and path of the task itself")]
-    [TestCase("http", "70000/x", "need a port and path of the task itself")]
-    [TestCase("tcp", "http", "need a port, like 5432")]
-    [TestCase("cmd", " ", "need a command for the shell")]
-    [TestCase("interval", "10s", "nothing is asked: need one of swarmnet.ready.cmd, swarmnet.ready.http, swarmnet.ready.tcp")]
-    [TestCase("interval", "1ms", "need a time like 10s or 1m, at least 100ms")]
-    [TestCase("timeout", "5", "need a time like 10s or 1m")]
-    [TestCase("retries", "0", "need a number from 1 to 1000")]
-    [TestCase("path", "/", "there is no such setting: need one of cmd, http, tcp, interval, timeout, start-period, retries")]
+    [TestCase("http", "example.com/healthz", "expected a port and path of the task")]
+    [TestCase("http", "ftp://localhost/x", "expected a port and path of the task")]
+    [TestCase("http", "", "expected a port and path of the task")]
+    [TestCase("http", "70000/x", "expected a port and path of the task")]
+    [TestCase("tcp", "http", "expected a port such as 5432")]
+    [TestCase("cmd", " ", "expected a shell command")]
+    [TestCase("interval", "10s", "the probe has no target: set one of swarmnet.ready.cmd, swarmnet.ready.http, swarmnet.ready.tcp")]
+    [TestCase("interval", "1ms", "must be at least 100ms")]
+    [TestCase("timeout", "5", "expected a duration")]
+    [TestCase("retries", "0", "expected an integer from 1 to 1000")]
+    [TestCase("path", "/", "unknown probe setting: expected one of cmd, http, tcp, interval, timeout, start-period, retries")]
     public void What_is_wrong_is_named(string name, string text, string problem) =>
-        Assert.That(Probing.ProblemOf(SpecOf((LabelNames.Ready + name, text))),
+        Assert.That(OptionRules.Validate(SpecOf(("swarmnet.ready." + name, text))),
             Does.Match($@"^labels? swarmnet\.ready\.({name}|\*): ").And.Contain(problem));
 
     [Test]
     public void Only_one_way_can_be_asked() =>
-        Assert.That(Probing.ProblemOf(SpecOf((LabelNames.Ready + "cmd", "true"), (LabelNames.Ready + "tcp", "80"))),
-            Is.EqualTo("labels swarmnet.ready.cmd and swarmnet.ready.tcp: only one of them can be asked; remove the other"));
+        Assert.That(OptionRules.Validate(SpecOf(("swarmnet.ready.cmd", "true"), ("swarmnet.ready.tcp", "80"))),
+            Is.EqualTo("labels swarmnet.ready.cmd and swarmnet.ready.tcp are mutually exclusive"));
 
     [Test]
     public void Times_have_defaults()
     {
-        var labels = SpecOf((LabelNames.Ready + "tcp", "80"), (LabelNames.Live + "tcp", "80"), (LabelNames.Live + "retries", "5")).Labels;
+        var labels = SpecOf(("swarmnet.ready.tcp", "80"), ("swarmnet.live.tcp", "80"), ("swarmnet.live.retries", "5")).Labels;
         var ready = new HealthCheck
         {
             Interval = TimeSpan.FromSeconds(10), Timeout = TimeSpan.FromSeconds(5), StartPeriod = TimeSpan.FromSeconds(10), Retries = 3,
         };
-        Assert.That(Probing.Of(labels, LabelNames.Ready)!.Times, Is.EqualTo(ready));
-        Assert.That(Probing.Of(labels, LabelNames.Live)!.Times, Is.EqualTo(ready with { StartPeriod = TimeSpan.Zero, Retries = 5 }));
+        Assert.That(ServiceOptions.Readiness.Read(labels)!.Times, Is.EqualTo(ready));
+        Assert.That(ServiceOptions.Liveness.Read(labels)!.Times, Is.EqualTo(ready with { StartPeriod = TimeSpan.Zero, Retries = 5 }));
     }
 
     private static ServiceSpec SpecOf(params (string Name, string Text)[] labels) => new()

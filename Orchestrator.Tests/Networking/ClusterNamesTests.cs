@@ -1,6 +1,7 @@
 using System.Net;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Networking;
 using Orchestrator.Networking.Dns;
@@ -75,7 +76,7 @@ public sealed class ClusterNamesTests
     [Test]
     public void Tasks_that_are_not_ready_are_listed_on_request_until_they_stop([Values] bool publishes)
     {
-        var labels = StringMap.Empty.Add(LabelNames.PublishNotReady, publishes ? "true" : "false");
+        var labels = StringMap.Empty.Add(ServiceOptions.PublishNotReady.Label, publishes ? "true" : "false");
         var address = Start(Service("etcd", labels: labels), "t1", TaskState.Starting);
         Assert.That(Resolve("tasks.etcd"), Is.EqualTo(publishes ? address : ""));
         Assert.That(_view.Tasks["t1"].Serves, Is.False, "load balancers still skip it");

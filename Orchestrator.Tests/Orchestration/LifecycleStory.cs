@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Orchestrator.Allocation;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -108,7 +109,7 @@ internal sealed class LifecycleStory
     private void Fence(NodeId node)
     {
         foreach (var task in _plane.State.TasksOn(node).Values.Where(task => !task.Status.State.IsTerminal()
-            && Exclusiveness.IsIn(_plane.State.SpecOf(task).Labels)))
+            && ServiceOptions.Exclusive.Of(_plane.State.SpecOf(task))))
             _plane.Report(task, TaskState.Orphaned, "stopped by its node");
     }
 

@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -221,7 +221,7 @@ public sealed class RollingUpdateTests
         var id = Converged(1, new UpdatePolicy { Order = UpdateOrder.StartFirst });
         Change(id, spec => spec with
         {
-            Labels = spec.Labels.SetItem(LabelNames.UpdateDeadline, "2m"),
+            Labels = spec.Labels.SetItem(ServiceOptions.UpdateDeadline.Label, "2m"),
             Template = spec.Template with { Placement = new Placement { Constraints = ["node.labels.gpu==yes"] } },
         });
         plane.Converge();

@@ -41,10 +41,10 @@ public sealed class ArchitectureTests
         ["Recovery"] = ["Roles", .. BelowRoles],
         ["Diagnostics"] = ["Roles", .. BelowRoles],
         ["NodeMembership"] = ["Recovery", "Diagnostics", "Roles", .. BelowRoles],
-        ["Compose"] = ["Api.Contracts", "Model.Words", "Registries", "Primitives"],
+        ["Compose"] = ["Api.Contracts", "Model.Words", "Model.Options", "Registries", "Primitives"],
         ["Cli"] =
         [
-            "Api.Contracts", "Compose", "Model.Words", "Registries", "Scheduling.Affinities", "Scheduling.Expressions", "Primitives",
+            "Api.Contracts", "Compose", "Model.Words", "Model.Options", "Registries", "Scheduling.Affinities", "Scheduling.Expressions", "Primitives",
         ],
     };
 

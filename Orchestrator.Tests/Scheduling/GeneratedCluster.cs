@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Orchestrator.Allocation;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Expressions;
@@ -125,7 +125,7 @@ internal sealed class GeneratedCluster
             && (placement.MaxReplicasPerNode == 0 || (ulong)ours < placement.MaxReplicasPerNode)
             && TasksOn(state, node, other => other.Id != task.Id && !isGone(other)) < int.Parse(node.Spec.Labels.GetValueOrDefault("swarmnet.slots", "1000"))
             && AffinitiesOf(spec).All(affinity => IsMet(state, task, node, affinity))
-            && (!spec.Labels.TryGetValue(LabelNames.NetworkFrom, out var shared)
+            && (!spec.Labels.TryGetValue(ServiceOptions.NetworkFrom.Label, out var shared)
                 || TasksOn(state, node, other => state.SpecOf(other).Name == shared && IsWanted(other) && !isGone(other)
                     && HasRoomFor(state, task, other)) > 0);
     }
@@ -222,7 +222,7 @@ internal sealed class GeneratedCluster
 
     private ServiceSpec OnNetworks(ServiceSpec spec)
     {
-        if (!HasNetworks || spec.Labels.ContainsKey(LabelNames.NetworkFrom))
+        if (!HasNetworks || spec.Labels.ContainsKey(ServiceOptions.NetworkFrom.Label))
             return spec;
         var ports = spec.Endpoint?.Ports ?? [];
         ServiceSpec Joining(string network) => spec with
@@ -275,7 +275,7 @@ internal sealed class GeneratedCluster
         ];
         var labels = StringMap.Empty.Add("swarmnet.strategy", new[] { "spread", "spread", "binpack", "random" }[_random.Next(CanDraw ? 4 : 3)]);
         if (_random.Next(5) == 0)
-            labels = labels.Add(LabelNames.NetworkFrom, $"service{_random.Next(_names + 2):00}");
+            labels = labels.Add(ServiceOptions.NetworkFrom.Label, $"service{_random.Next(_names + 2):00}");
         if (HasPriorities)
             labels = labels.Add("swarmnet.priority", $"{_random.Next(-2, 3)}").Add("swarmnet.preempt", _random.Next(2) == 0 ? "true" : "false");
         return _random.Next(3) > 0 ? labels : labels.Add(Affinities, JsonSerializer.Serialize(new[] { affinities[_random.Next(affinities.Length)] }));

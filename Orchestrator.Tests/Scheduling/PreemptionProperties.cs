@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Preemption;
 using Orchestrator.Store;
@@ -72,7 +72,7 @@ public sealed class PreemptionProperties
             && other.Grant?.Shared.Any(shared => shared.TaskId == task.Id) == true).All(other => MayGo(state, other, waiting));
 
     private static bool Needs(StateSnapshot state, ServiceSpec spec, string name, int depth) =>
-        spec.Labels.TryGetValue(LabelNames.NetworkFrom, out var shared) && depth < 20
+        spec.Labels.TryGetValue(ServiceOptions.NetworkFrom.Label, out var shared) && depth < 20
         && (shared == name || (state.ServiceNamed(shared) is { } other && Needs(state, other.Spec, name, depth + 1)));
 
     private static IEnumerable<TaskId> Leaving(StateSnapshot state) => state.Tasks.Values

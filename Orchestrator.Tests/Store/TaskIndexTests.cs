@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -21,7 +21,7 @@ public sealed class TaskIndexTests
         ServiceId[] ids =
         [
             plane.AddService("a", AboutAsManyAsAreCounted), plane.AddService("b", 20, WithMemory),
-            plane.AddService("c", 10, spec => spec with { Labels = StringMap.Empty.Add(LabelNames.VolumesFrom, "a,b") }),
+            plane.AddService("c", 10, spec => spec with { Labels = StringMap.Empty.Add(ServiceOptions.VolumesFrom.Label, "a,b") }),
         ];
         for (var turn = 0; turn < 25; turn++)
         {

@@ -1,6 +1,7 @@
 using Orchestrator.Api.Volumes;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
 using Orchestrator.Roles;
@@ -40,7 +41,7 @@ internal sealed class VolumeCluster
     public static ServiceSpec Mounting(ServiceSpec spec, params Mount[] mounts) =>
         spec with { Template = spec.Template with { Container = spec.Template.Container with { Mounts = [.. mounts] } } };
 
-    public static ServiceSpec OptedOut(ServiceSpec spec) => spec with { Labels = spec.Labels.Add(LabelNames.VolumeFailover, "true") };
+    public static ServiceSpec OptedOut(ServiceSpec spec) => spec with { Labels = spec.Labels.Add(ServiceOptions.VolumeFailover.Label, "true") };
 
     public ServiceId Create(string name, Mount mount, int replicas = 1, Func<ServiceSpec, ServiceSpec>? change = null)
     {

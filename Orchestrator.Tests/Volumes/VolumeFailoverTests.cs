@@ -1,6 +1,6 @@
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 using static Orchestrator.Tests.Volumes.VolumeCluster;
 
@@ -40,7 +40,7 @@ public sealed class VolumeFailoverTests
         _cluster.Upgrade();
         _cluster.Plane.ChangeCluster(cluster => cluster with
         {
-            Spec = cluster.Spec with { Labels = cluster.Spec.Labels.SetItem(LabelNames.VolumeFailover, "false") },
+            Spec = cluster.Spec with { Labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "false") },
         });
         _cluster.Set(NodeState.Down, "a");
         Assert.That(_cluster.NodesOf(db), Is.Empty);

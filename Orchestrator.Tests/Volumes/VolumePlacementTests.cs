@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Scheduling.Rebalancing;
@@ -145,7 +146,7 @@ public sealed class VolumePlacementTests
         var db = _cluster.CreateOnA("db", Named("data"), Large);
         var urgent = _cluster.Plane.AddService("urgent", 1, spec => Only(Large(spec), "a") with
         {
-            Labels = spec.Labels.Add(LabelNames.Priority, "10").Add(LabelNames.Preempt, "true"),
+            Labels = spec.Labels.Add(ServiceOptions.Priority.Label, "10").Add(ServiceOptions.Preempt.Label, "true"),
         });
         _cluster.Run();
         Assert.That((_cluster.NodesOf(urgent), _cluster.NodesOf(db)), Is.EqualTo(("a", "")));
@@ -228,9 +229,9 @@ public sealed class VolumePlacementTests
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("d"));
     }
 
-    [TestCase(LabelNames.Exclusive, "true")]
-    [TestCase(LabelNames.Ready + "tcp", "80")]
-    [TestCase(LabelNames.Live + "tcp", "80")]
+    [TestCase("swarmnet.exclusive", "true")]
+    [TestCase("swarmnet.ready.tcp", "80")]
+    [TestCase("swarmnet.live.tcp", "80")]
     public void Tasks_that_need_probes_or_fencing_avoid_older_nodes(string label, string value)
     {
         var db = _cluster.Create("db", Named("data"), change: spec => spec with { Labels = spec.Labels.Add(label, value) });
@@ -275,7 +276,7 @@ public sealed class VolumePlacementTests
     {
         var vpn = _cluster.CreateOnA("vpn", Named("none"), spec => Mounting(spec));
         var app = _cluster.Create(
-            "app", Named("data"), change: spec => spec with { Labels = spec.Labels.Add(LabelNames.NetworkFrom, "vpn") });
+            "app", Named("data"), change: spec => spec with { Labels = spec.Labels.Add(ServiceOptions.NetworkFrom.Label, "vpn") });
         _cluster.Update(vpn);
         Assert.That(_cluster.NodesOf(vpn) + _cluster.NodesOf(app), Is.EqualTo("aa"));
     }

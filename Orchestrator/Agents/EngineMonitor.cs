@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Serialization;
@@ -110,7 +111,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
         EngineLabels = told.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Abilities = AgentAbilities.PullPolicies | AgentAbilities.Conditions | AgentAbilities.PublishNotReady
+        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0),
     };

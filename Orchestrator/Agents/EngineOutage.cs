@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
@@ -51,5 +52,6 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     }
 
     private static bool MustRunAlone(Assignment task) =>
-        Exclusiveness.IsIn(task.ServiceLabels) || WritableMounts.NeedSingleWriter(task.Template.Container, null);
+        ServiceOptions.Exclusive.Read(task.ServiceLabels)
+        || WritableMounts.NeedSingleWriter(task.Template.Container, null);
 }

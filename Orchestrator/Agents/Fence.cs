@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Agents;
@@ -77,10 +78,11 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         && !task.Status.State.IsTerminal()
         // What was written down before a crash may be older than what was done.
         && (IsToRun(task.Assignment)
-            || (task.Status.State >= TaskState.Starting && Exclusiveness.IsIn(task.Assignment.ServiceLabels)));
+            || (task.Status.State >= TaskState.Starting
+                && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));
 
     private static bool IsToRun(Assignment wanted) => wanted.Desired is > TaskState.Ready and <= TaskState.Complete
-        && Exclusiveness.IsIn(wanted.ServiceLabels);
+        && ServiceOptions.Exclusive.Read(wanted.ServiceLabels);
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "exclusive task {Task} is stopped: no leading manager has answered, and another node may get it")]

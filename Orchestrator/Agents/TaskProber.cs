@@ -1,15 +1,15 @@
 using System.Net;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
 
 /// <summary>What a probe says of a task from now on.</summary>
-/// <param name="Question"><see cref="LabelNames.Ready"/> or <see cref="LabelNames.Live"/></param>
+/// <param name="Kind">readiness or liveness</param>
 /// <param name="Why">why the answer is no; empty for a yes</param>
-internal sealed record ProbeFinding(string Question, string Why);
+internal sealed record ProbeFinding(ProbeOptions Kind, string Why);
 
 /// <summary>Asks one task again and again, while it runs, what its service's labels want to know.</summary>
 /// <param name="found">is told when the answer has changed; from any thread</param>
@@ -47,9 +47,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         _stop.Dispose();
         _stop = new CancellationTokenSource();
         var (labels, ct) = (view.Task.Assignment.ServiceLabels, _stop.Token);
-        _asking = Task.WhenAll(new[] { LabelNames.Ready, LabelNames.Live }
-            .Select(question => Probing.Of(labels, question) is { } probe
-                ? Task.Run(() => AskAsync(question, probe, running, AddressOf(view.Task), ct), ct)
+        _asking = Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
+            .Select(kind => kind.Read(labels) is { } probe
+                ? Task.Run(() => AskAsync(kind, probe, running, AddressOf(view.Task), ct), ct)
                 : Task.CompletedTask));
     }
 
@@ -67,20 +67,20 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     }
 
     private async Task AskAsync(
-        string question, TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
+        ProbeOptions kind, TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
     {
         var course = new HealthCourse(probe.Times, container.StartedAt ?? agent.Now);
         var (said, saidAt, reasonPause, unasked) = ("", agent.Now, ReasonPause, 0);
-        for (var isFirst = question == LabelNames.Ready; ; isFirst = false)
+        for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
         {
             if (!isFirst)
-                await LongWait.DelayAsync(PauseOf(question, probe, course, agent.Now), agent.Clock, ct);
+                await LongWait.DelayAsync(PauseOf(kind, probe, course, agent.Now), agent.Clock, ct);
             var answer = await _call.AskAsync(probe, container, address, ct);
             if (answer.IsYes is not { } isYes)
             {
                 // It may wait for ever, and somebody has to know; what was ready, or is alive, stays so.
-                if (question == LabelNames.Ready && !course.HasSucceeded && ++unasked == probe.Times.Retries)
-                    found(new ProbeFinding(question, $"it could not be asked: {answer.Why}"));
+                if (kind == ServiceOptions.Readiness && !course.HasSucceeded && ++unasked == probe.Times.Retries)
+                    found(new ProbeFinding(kind, $"it could not be asked: {answer.Why}"));
                 continue;
             }
             var before = course.Health;
@@ -91,14 +91,14 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
                 continue;
             reasonPause = isNewReason ? reasonPause * 2 : ReasonPause;
             (said, saidAt) = (answer.Why, agent.Now);
-            found(new ProbeFinding(question, answer.Why));
+            found(new ProbeFinding(kind, answer.Why));
         }
     }
 
     /// <summary>Whoever waits for a task that starts wants to know soon; later nothing is in a hurry.</summary>
-    private static TimeSpan PauseOf(string question, TaskProbe probe, HealthCourse course, DateTimeOffset now)
+    private static TimeSpan PauseOf(ProbeOptions kind, TaskProbe probe, HealthCourse course, DateTimeOffset now)
     {
-        var isAwaited = question == LabelNames.Ready ? !course.HasSucceeded : course.IsInStartPeriod(now);
+        var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
         if (!isAwaited)
             return probe.Times.Interval;
         var least = probe.Way == ProbeWay.Command ? CommandPause : QuickPause;

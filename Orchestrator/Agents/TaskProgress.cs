@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 
@@ -42,7 +42,7 @@ public static class TaskProgress
     internal static TaskAndContainer Heard(TaskAndContainer view, ProbeFinding finding) =>
         view.Task.Unhealthy ? view : view with
         {
-            Task = finding.Question == LabelNames.Ready
+            Task = finding.Kind == ServiceOptions.Readiness
                 ? view.Task with { IsReady = finding.Why.Length == 0, Unready = finding.Why }
                 : view.Task with { Lifeless = finding.Why },
         };

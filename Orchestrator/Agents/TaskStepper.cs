@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
@@ -168,7 +168,8 @@ public static class TaskStepper
         if (task.Unhealthy || task.Lifeless.Length > 0 || running.Health == ContainerHealth.Unhealthy)
             return LeaveRotation(task, now) ?? Stop(task) with { Unhealthy = true };
         if (running is { Pid: 0, StartedAt: null }
-            && (task.Status.State < TaskState.Running || task.Assignment.ServiceLabels.Keys.Any(Probing.IsLabel)))
+            && (task.Status.State < TaskState.Running
+                || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel)))
             return Look(task); // known from a list, which does not tell whether it listens, or whom to ask
         var question = QuestionTo(task, seen, now);
         if (question is not null && seen.ProbedAt is null)
@@ -249,7 +250,7 @@ public static class TaskStepper
     }
 
     private static bool HasReadyProbe(TaskRecord task) =>
-        Probing.Of(task.Assignment.ServiceLabels, LabelNames.Ready) is not null;
+        ServiceOptions.Readiness.Read(task.Assignment.ServiceLabels) is not null;
 
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
         running.StartedAt ?? task.Status.Timestamp;

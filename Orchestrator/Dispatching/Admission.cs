@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Store;
@@ -88,7 +89,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     public async Task LeaveAsync(NodeId id, CancellationToken ct)
     {
         var hasExclusive = context.Store.Current.TasksOn(id).Values
-            .Any(task => Exclusiveness.IsIn(context.Store.Current.SpecOf(task).Labels));
+            .Any(task => ServiceOptions.Exclusive.Of(context.Store.Current.SpecOf(task)));
         if (!await nodes.ChangeAsync(id, node => NodeChanges.Gone(node, hasExclusive, context.Now), ct))
             throw Removed(id);
         LogLeft(logger, id);

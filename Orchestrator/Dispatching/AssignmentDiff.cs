@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Registries;
 using Orchestrator.Store;
@@ -113,7 +114,7 @@ internal static class AssignmentDiff
             RegistryAuth = IsPrepared(task)
                 ? ""
                 : RegistryCredentials.HeaderFor(spec.Template.Container.Image, service?.RegistryAuth ?? ""),
-            Pull = service is null ? PullPolicy.Always : Pulling.Of(service.Spec),
+            Pull = service is null ? PullPolicy.Always : ServiceOptions.Pull.Of(service.Spec),
             Networks = AssignedNetworks.Of(task, spec, state),
             NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network
                 ?? "",

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 
@@ -113,7 +114,7 @@ internal static class NodeLiveness
         if (heard + Exclusiveness.Lease + Exclusiveness.Margin > now)
             return false;
         var exclusive = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()
-            && Exclusiveness.IsIn(state.SpecOf(task).Labels)).ToArray();
+            && ServiceOptions.Exclusive.Of(state.SpecOf(task))).ToArray();
         return exclusive.Length > 0 && heard + Exclusiveness.Lease + Exclusiveness.Margin
             + exclusive.Max(task => LongestGraceOf(state, task.ServiceId)) <= now;
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Serialization;
@@ -123,9 +124,9 @@ internal sealed record ServiceRoutes
             Name = service.Spec.Name,
             Endpoints = [.. networks.Select(network => EndpointOf(service, network))],
             Ports = service.IngressPorts,
-            BySource = Balancing.IsBySource(service.Spec),
+            BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
-            PublishesNotReady = NotReadyTasks.ArePublished(service.Spec),
+            PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
         };
     }
 

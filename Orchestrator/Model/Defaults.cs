@@ -22,9 +22,6 @@ public static class Defaults
     /// <summary>How long a new task of an update is watched for failure.</summary>
     public static readonly TimeSpan UpdateMonitor = TimeSpan.FromSeconds(5);
 
-    /// <summary>A new task that does not run after this long counts as failed; Swarm mode waits for ever.</summary>
-    public static readonly TimeSpan UpdateDeadline = TimeSpan.FromMinutes(10);
-
     /// <summary>
     /// Tasks leave a drained node one after the other, each when another one has taken its place; after this time all
     /// that are left go at once.

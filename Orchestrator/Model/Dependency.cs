@@ -1,4 +1,4 @@
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Model;
 
@@ -26,75 +26,60 @@ public sealed record Dependency(string Service)
 }
 
 /// <summary>
-/// What a service shares of others travels in two labels, of the service or of its containers:
-/// <c>swarmnet.network-from=SERVICE</c> and <c>swarmnet.volumes-from=SERVICE[:ro|:rw],…</c>
+/// Parses and combines the sidecar options <c>swarmnet.network-from=SERVICE</c> and
+/// <c>swarmnet.volumes-from=SERVICE[:ro|:rw],…</c>
 /// </summary>
 public static class Dependencies
 {
-    /// <summary>Services that one shares volumes of, at most.</summary>
-    private const int MostSources = 16;
+    private const int MaxSources = 16;
 
-    private const string ReadOnlyMode = "ro";
-    private const string ReadWriteMode = "rw";
+    internal static OptionType<ImmutableArray<Dependency>> NetworkType =>
+        new("service", ParseNetwork) { Empty = [], IsLenient = true };
 
-    public static bool IsLabel(string name) => name is LabelNames.NetworkFrom or LabelNames.VolumesFrom;
+    internal static OptionType<ImmutableArray<Dependency>> VolumesType =>
+        new("service", ParseVolumes) { Empty = [], IsLenient = true, FlagKind = FlagKind.EditableList };
 
-    public static ImmutableArray<Dependency> Of(ServiceSpec spec) => Of(spec.Labels, spec.Template.Container.Labels);
+    /// <summary>Each service once, in the order in which the labels name them.</summary>
+    public static ImmutableArray<Dependency> Of(ServiceSpec spec) =>
+        Merge(ServiceOptions.NetworkFrom.Of(spec), ServiceOptions.VolumesFrom.Of(spec));
 
-    /// <summary>Each service once, in the order in which they are named. The service's labels win.</summary>
+    /// <inheritdoc cref="Of(ServiceSpec)"/>
     public static ImmutableArray<Dependency> Of(
         ImmutableSortedDictionary<string, string> service, ImmutableSortedDictionary<string, string> container)
     {
-        var network = Value(LabelNames.NetworkFrom, service, container);
-        var volumes = Value(LabelNames.VolumesFrom, service, container);
-        if (network is null && volumes is null)
-            return [];
-        var all = new List<Dependency>();
-        if (network is not null)
-            all.Add(new Dependency(network) { Network = true });
-        foreach (var (name, mode) in Sources(volumes))
-        {
-            var at = all.FindIndex(other => string.Equals(other.Service, name, StringComparison.OrdinalIgnoreCase));
-            var dependency = at < 0 ? new Dependency(name) : all[at];
-            dependency = dependency with { Volumes = true, ReadOnly = mode == ReadOnlyMode };
-            if (at < 0)
-                all.Add(dependency);
-            else
-                all[at] = dependency;
-        }
-        return [.. all];
+        var labels = container.SetItems(service);
+        return Merge(ServiceOptions.NetworkFrom.Read(labels), ServiceOptions.VolumesFrom.Read(labels));
     }
 
-    /// <returns>what is wrong with the labels, and what to write instead; null when nothing is</returns>
-    public static string? ProblemOf(ServiceSpec spec)
+    private static ImmutableArray<Dependency> Merge(
+        ImmutableArray<Dependency> network, ImmutableArray<Dependency> volumes) =>
+        network.IsEmpty ? volumes : volumes.Aggregate(network, WithVolumes);
+
+    private static ImmutableArray<Dependency> WithVolumes(ImmutableArray<Dependency> all, Dependency source)
     {
-        var (service, container) = (spec.Labels, spec.Template.Container.Labels);
-        if (Value(LabelNames.NetworkFrom, service, container) is { } network && !IsName(network))
-            return $"label {LabelNames.NetworkFrom}: '{network}' is no service; need the name of one";
-        var sources = Sources(Value(LabelNames.VolumesFrom, service, container)).ToArray();
-        foreach (var (name, mode) in sources)
-            if (!IsName(name) || mode is not (ReadOnlyMode or ReadWriteMode))
-                return $"label {LabelNames.VolumesFrom}: '{(mode == ReadWriteMode ? name : $"{name}:{mode}")}' is not "
-                    + "understood; need SERVICE or SERVICE:ro, several with commas between them";
-        if (sources.Length > MostSources)
-            return $"label {LabelNames.VolumesFrom}: more than the limit of {MostSources} services";
-        if (sources.Length != sources.DistinctBy(source => source.Name, StringComparer.OrdinalIgnoreCase).Count())
-            return $"label {LabelNames.VolumesFrom}: names a service twice";
-        return null;
+        for (var i = 0; i < all.Length; i++)
+            if (string.Equals(all[i].Service, source.Service, StringComparison.OrdinalIgnoreCase))
+                return all.SetItem(i, all[i] with { Volumes = true, ReadOnly = source.ReadOnly });
+        return all.Add(source);
     }
 
-    private static string? Value(
-        string label, ImmutableSortedDictionary<string, string> service,
-        ImmutableSortedDictionary<string, string> container) =>
-        (service.GetValueOrDefault(label) ?? container.GetValueOrDefault(label))?.Trim();
+    private static ParsedValue<ImmutableArray<Dependency>> ParseNetwork(string text) =>
+        new([new Dependency(text.Trim()) { Network = true }], IsName(text.Trim()) ? null : "a service name");
 
-    private static IEnumerable<(string Name, string Mode)> Sources(string? text)
+    private static ParsedValue<ImmutableArray<Dependency>> ParseVolumes(string text)
     {
-        foreach (var source in text?.Split(',', StringSplitOptions.TrimEntries) ?? [])
-        {
-            var colon = source.IndexOf(':', StringComparison.Ordinal);
-            yield return colon < 0 ? (source, ReadWriteMode) : (source[..colon], source[(colon + 1)..]);
-        }
+        var items = text.Split(',', StringSplitOptions.TrimEntries).Select(item => item.Split(':', 2)).ToArray();
+        ImmutableArray<Dependency> sources =
+        [
+            .. items.GroupBy(item => item[0], StringComparer.OrdinalIgnoreCase)
+                .Select(same => new Dependency(same.Key) { Volumes = true, ReadOnly = same.Last() is [_, "ro"] }),
+        ];
+        var expected = items.Any(item => !IsName(item[0]) || item is [_, not ("ro" or "rw")])
+            ? "a comma-separated list of SERVICE or SERVICE:ro"
+            : items.Length > MaxSources ? $"at most {MaxSources} services"
+            : items.Length != sources.Length ? "each service only once"
+            : null;
+        return new(sources, expected);
     }
 
     /// <summary>Anything that a service can be called by.</summary>

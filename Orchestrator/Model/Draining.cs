@@ -1,10 +1,9 @@
-using System.Globalization;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Model;
 
-/// <summary>How tasks leave a node that is drained: labels of the node and of the service say it.</summary>
+/// <summary>The drain deadline, which is a label of the node.</summary>
 public static class Draining
 {
     public static TimeSpan DeadlineOf(Node node) =>
@@ -23,19 +22,6 @@ public static class Draining
             : next;
 
     private static string? DeadlineText(NodeSpec spec) => spec.Labels.GetValueOrDefault(LabelNames.DrainDeadline);
-
-    /// <returns>null: as many as its updates replace at once</returns>
-    public static int? BudgetOf(ServiceSpec spec)
-    {
-        var text = spec.Labels.GetValueOrDefault(LabelNames.MaxUnavailable);
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var most) ? most : null;
-    }
-
-    /// <returns>what is wrong with the label; null when nothing is</returns>
-    public static string? ProblemOf(ServiceSpec spec) =>
-        spec.Labels.TryGetValue(LabelNames.MaxUnavailable, out var text) && BudgetOf(spec) is null
-            ? $"label {LabelNames.MaxUnavailable}: '{text}' is no number of tasks"
-            : null;
 
     /// <returns>what is wrong with the label; null when nothing is</returns>
     public static string? ProblemOf(NodeSpec spec) =>

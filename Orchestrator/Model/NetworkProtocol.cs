@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Model;
 
@@ -128,7 +129,7 @@ public sealed record RoutedService
     /// <summary>Its tasks search the networks of this stack first; empty outside of stacks.</summary>
     [Key(5)] public string Stack { get; init; } = "";
 
-    /// <summary>See <see cref="NotReadyTasks"/>.</summary>
+    /// <summary>See <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     [Key(6)] public bool PublishesNotReady { get; init; }
 }
 

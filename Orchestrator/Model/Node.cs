@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Model;
 
@@ -139,7 +140,7 @@ public enum AgentAbilities
     /// <summary>It applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
     NoNewPrivileges = 512,
 
-    /// <summary>Its DNS server lists <see cref="NotReadyTasks"/>.</summary>
+    /// <summary>Its DNS server supports <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     PublishNotReady = 64,
 }
 

@@ -1,4 +1,4 @@
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Model;
 
@@ -19,34 +19,30 @@ public enum StartCondition
 public readonly record struct StartAfter(string Service, StartCondition Condition);
 
 /// <summary>
-/// A label of the service says for which others its tasks wait with their start:
+/// Parses the services that tasks wait for before they start:
 /// <c>swarmnet.depends-on=SERVICE[:started|:healthy|:completed],…</c>
 /// </summary>
 public static class StartOrder
 {
-    private const int Most = 16;
+    private const int MaxServices = 16;
 
     private static readonly string[] Conditions = ["started", "healthy", "completed"];
 
-    public static ImmutableArray<StartAfter> Of(ServiceSpec spec) =>
-        spec.Labels.TryGetValue(LabelNames.DependsOn, out var text)
-            ? [.. Parts(text).Select(part => new StartAfter(part.Service, (StartCondition)Math.Max(0, part.Condition)))]
-            : [];
+    internal static OptionType<ImmutableArray<StartAfter>> Type =>
+        new("service", Parse) { Empty = [], IsLenient = true, FlagKind = FlagKind.List };
 
     public static string Word(StartCondition condition) => Conditions[(int)condition];
 
-    /// <returns>what is wrong with the label; null when nothing is</returns>
-    public static string? ProblemOf(ServiceSpec spec)
+    private static ParsedValue<ImmutableArray<StartAfter>> Parse(string text)
     {
-        if (!spec.Labels.TryGetValue(LabelNames.DependsOn, out var text))
-            return null;
         var parts = Parts(text).ToArray();
-        if (parts.Length > Most)
-            return $"label {LabelNames.DependsOn}: more than the limit of {Most} services";
-        return parts.Any(part => part.Service.Length == 0 || part.Condition < 0)
-            ? $"label {LabelNames.DependsOn}: '{text}' is not understood; need SERVICE, SERVICE:healthy or "
-                + "SERVICE:completed, several with commas between them"
-            : null;
+        var expected = parts.Length > MaxServices ? $"at most {MaxServices} services"
+            : parts.Any(part => part.Service.Length == 0 || part.Condition < 0)
+                ? "a comma-separated list of SERVICE, SERVICE:healthy or SERVICE:completed"
+                : null;
+        return new(
+            [.. parts.Select(part => new StartAfter(part.Service, (StartCondition)Math.Max(0, part.Condition)))],
+            expected);
     }
 
     private static IEnumerable<(string Service, int Condition)> Parts(string text)

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -46,5 +47,5 @@ internal static class Failover
     private static bool MayReturn(StateSnapshot state, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { Gentle: true } }
         && state.Node(task.NodeId!.Value) is { Spec.Availability: not Availability.Drain, Status.HasLeft: false }
-        && !Exclusiveness.IsIn(state.SpecOf(task).Labels);
+        && !ServiceOptions.Exclusive.Of(state.SpecOf(task));
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -22,7 +23,7 @@ internal static class JobRuns
         if (!service.Spec.Mode.IsJob)
             return null;
         var (job, now) = (new JobStatus(), service.Meta.CreatedAt);
-        return JobPolicy.Of(service.Spec).Schedule.Length > 0
+        return ServiceOptions.Schedule.Of(service.Spec).Length > 0
             ? job with { ScheduledUpTo = now }
             : With(job, service.TemplateRevision, now, dueAt: null);
     }
@@ -37,10 +38,11 @@ internal static class JobRuns
     {
         if (!spec.Mode.IsJob)
             return null;
-        var (job, policy, former) = (old.Job ?? new JobStatus(), JobPolicy.Of(spec), JobPolicy.Of(old.Spec));
-        var isScheduled = policy.Schedule.Length > 0;
-        var startsAnew = policy.Schedule != former.Schedule || policy.TimeZone != former.TimeZone
-            || policy.MatchesEitherDay != former.MatchesEitherDay;
+        var job = old.Job ?? new JobStatus();
+        var isScheduled = ServiceOptions.Schedule.Of(spec).Length > 0;
+        var startsAnew = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
+            || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
+            || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
         job = job with
         {
             ScheduledUpTo = !isScheduled ? null : startsAnew ? now : job.ScheduledUpTo ?? now,
@@ -49,7 +51,7 @@ internal static class JobRuns
         };
         if (!IsAskedFor(old, spec) && (isScheduled || DoTheSame(old.Spec, spec)))
             return job;
-        var runsBeside = isScheduled && policy.Overlap == JobOverlap.Allow;
+        var runsBeside = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
         return With(runsBeside ? job : Stopped(job, now), template, now, dueAt: null);
     }
 
@@ -59,12 +61,14 @@ internal static class JobRuns
     private static bool DoTheSame(ServiceSpec one, ServiceSpec other) =>
         TemplateIdentity.RunAlike(Comparable(one), Comparable(other));
 
-    private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(Probing.Without(spec));
+    private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(
+        spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
 
     /// <returns>the run that keeps the job from being run again now, though that is asked for; null when none does
     /// </returns>
     public static JobRun? InTheWay(Service old, ServiceSpec spec) =>
-        IsAskedFor(old, spec) && JobPolicy.Of(spec) is { Schedule.Length: > 0, Overlap: JobOverlap.Forbid }
+        IsAskedFor(old, spec) && ServiceOptions.Schedule.Of(spec).Length > 0
+        && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Forbid
             ? old.Job?.Runs.FirstOrDefault(run => run.IsOpen)
             : null;
 
@@ -74,17 +78,18 @@ internal static class JobRuns
     /// <returns>what becomes of the service; nothing while its runs go on as they are</returns>
     public static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
     {
-        var (policy, job) = (JobPolicy.Of(service.Spec), service.Job ?? new JobStatus());
+        var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
         var next = job with
         {
-            Runs = [.. job.Runs.Select(run => run.IsOpen ? Judged(plan, service, policy, run) : run)],
+            Runs = [.. job.Runs.Select(run => run.IsOpen ? Judged(plan, service, run) : run)],
         };
-        if (JobSchedule.TryParse(policy, out var schedule, out _))
-            next = Due(plan, service, policy, schedule, next);
-        else if (policy is { Schedule.Length: 0, TimeToLive: { } time } && !next.Runs.Any(run => run.IsOpen)
+        if (JobSchedule.TryParse(spec, out var schedule, out _))
+            next = Due(plan, service, schedule, next);
+        else if (ServiceOptions.Schedule.Of(spec).Length == 0 && ServiceOptions.TimeToLive.Of(spec) is { } time
+            && !next.Runs.Any(run => run.IsOpen)
             && next.Newest is { EndedAt: { } end } && !IsAhead(plan, end + time) && !IsAwaited(plan, service))
             return [Change.Delete(service)];
-        next = next with { Runs = Kept(plan, policy, next.Runs, history < 0 ? Most : Math.Max(1, history)) };
+        next = next with { Runs = Kept(plan, spec, next.Runs, history < 0 ? Most : Math.Max(1, history)) };
         return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
             ? []
             : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
@@ -115,8 +120,7 @@ internal static class JobRuns
     };
 
     /// <summary>Begins what the schedule asks for.</summary>
-    private static JobStatus Due(
-        TaskPlan plan, Service service, JobPolicy policy, JobSchedule schedule, JobStatus job)
+    private static JobStatus Due(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
     {
         if (schedule.NextAfter(plan.Now) is { } next)
             plan.WakeAt(next);
@@ -125,23 +129,24 @@ internal static class JobRuns
         if (schedule.LastBetween(from, plan.Now) is not { } due)
             return job;
         job = job with { ScheduledUpTo = due };
-        var isBlocked = policy.Overlap == JobOverlap.Forbid
+        var overlap = ServiceOptions.ScheduleOverlap.Of(service.Spec);
+        var isBlocked = overlap == JobOverlap.Forbid
             ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
             : job.Runs.Count(run => run.IsOpen) >= Most;
-        if (isBlocked || (plan.Now - due > OnTime && !policy.MakesUpForMissed))
+        if (isBlocked || (plan.Now - due > OnTime && !ServiceOptions.RunMissed.Of(service.Spec)))
             return job;
-        if (policy.Overlap != JobOverlap.Allow)
+        if (overlap != JobOverlap.Allow)
             job = Stopped(job, plan.Now);
         return With(job, service.TemplateRevision, plan.Now, due);
     }
 
     /// <summary>The run as its tasks show it.</summary>
-    private static JobRun Judged(TaskPlan plan, Service service, JobPolicy policy, JobRun run)
+    private static JobRun Judged(TaskPlan plan, Service service, JobRun run)
     {
         var tasks = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
         var failures = failed.Length + tasks.Sum(task => task.Restart?.Failed ?? 0);
-        if (policy.BackoffLimit is { } limit && failures > limit)
+        if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(JobOutcome.Failed, $"{failures} tasks failed, its limit is {limit}{Last(failed)}");
         var done = plan.Done.Count(slot => slot.Run == run.Number);
         var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
@@ -172,12 +177,13 @@ internal static class JobRuns
 
     /// <summary>What goes on, and the last ones that ended.</summary>
     private static ImmutableArray<JobRun> Kept(
-        TaskPlan plan, JobPolicy policy, ImmutableArray<JobRun> runs, int history)
+        TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
         var ended = runs.Count(run => !run.IsOpen);
         // Without a schedule, the last run is removed only together with its job.
-        return [.. runs.Where(run => run.IsOpen || (policy.Schedule.Length == 0 && run == runs[^1])
-            || (ended-- <= history && !(policy.TimeToLive is { } time && !IsAhead(plan, run.EndedAt!.Value + time))))];
+        return [.. runs.Where(run => run.IsOpen || (ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1])
+            || (ended-- <= history
+                && !(ServiceOptions.TimeToLive.Of(spec) is { } time && !IsAhead(plan, run.EndedAt!.Value + time))))];
     }
 
     private static bool IsAhead(TaskPlan plan, DateTimeOffset moment)

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Cronos;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Orchestration;
 
@@ -29,40 +29,41 @@ public sealed class JobSchedule
     /// <param name="stored">null for a new service</param>
     public static ServiceSpec WithMeaning(ServiceSpec spec, ServiceSpec? stored)
     {
-        var fields = Fields(JobPolicy.Of(spec));
+        var fields = Fields(spec);
         return spec with
         {
-            MatchesEitherDay = stored is not null && fields.SequenceEqual(Fields(JobPolicy.Of(stored)))
+            MatchesEitherDay = stored is not null && fields.SequenceEqual(Fields(stored))
                 ? stored.MatchesEitherDay
                 : RestrictsBothDays(fields),
         };
     }
 
     /// <param name="problem">says what is wrong, and what to write instead; empty for a job without a schedule</param>
-    public static bool TryParse(JobPolicy policy, [NotNullWhen(true)] out JobSchedule? schedule, out string problem)
+    public static bool TryParse(ServiceSpec spec, [NotNullWhen(true)] out JobSchedule? schedule, out string problem)
     {
         (schedule, problem) = (null, "");
-        if (policy.Schedule.Length == 0)
+        var (cron, zoneName) = (ServiceOptions.Schedule.Of(spec), ServiceOptions.ScheduleTimeZone.Of(spec));
+        if (cron.Length == 0)
             return false;
-        if (policy.TimeZone.Length > 0 && !TimeZoneInfo.TryFindSystemTimeZoneById(policy.TimeZone, out _))
+        if (zoneName.Length > 0 && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out _))
         {
-            problem = $"label {LabelNames.ScheduleTimeZone}: this manager knows no time zone '{policy.TimeZone}'; need "
-                + "a name like Europe/Berlin";
+            problem = $"label {ServiceOptions.ScheduleTimeZone.Label}: this manager knows no time zone '{zoneName}'; "
+                + "need a name like Europe/Berlin";
             return false;
         }
-        var zone = policy.TimeZone.Length == 0
+        var zone = zoneName.Length == 0
             ? TimeZoneInfo.Utc
-            : TimeZoneInfo.FindSystemTimeZoneById(policy.TimeZone);
-        var fields = Fields(policy);
+            : TimeZoneInfo.FindSystemTimeZoneById(zoneName);
+        var fields = Fields(spec);
         var format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
-        if (!CronExpression.TryParse(policy.Schedule, format, out var expression))
+        if (!CronExpression.TryParse(cron, format, out var expression))
         {
-            problem = $"label {LabelNames.Schedule}: '{policy.Schedule}' is no schedule; need minute, hour, day, "
+            problem = $"label {ServiceOptions.Schedule.Label}: '{cron}' is no schedule; need minute, hour, day, "
                 + "month and weekday, as in '*/5 * * * *' or '30 2 * * MON', or a word like @daily";
             return false;
         }
         // Cronos requires both day fields to match, so each gets an expression of its own.
-        var isSplit = policy.MatchesEitherDay && RestrictsBothDays(fields);
+        var isSplit = spec.MatchesEitherDay && RestrictsBothDays(fields);
         schedule = new JobSchedule(isSplit ? [Without(DayField), Without(WeekdayField)] : [expression], zone);
         return true;
 
@@ -74,8 +75,8 @@ public sealed class JobSchedule
         }
     }
 
-    private static string[] Fields(JobPolicy policy) =>
-        policy.Schedule.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Fields(ServiceSpec spec) =>
+        ServiceOptions.Schedule.Of(spec).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>As in cron, a field that starts with a star is unrestricted, even <c>*/2</c>.</summary>
     private static bool RestrictsBothDays(string[] fields) => fields.Length >= FieldsWithSeconds - 1

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Orchestration;
 
@@ -25,7 +26,7 @@ internal static class JobTasks
     /// <summary>A node that joins later gets its task of the last run, unless the next one comes by itself.</summary>
     private static bool GoesOn(Service service, JobRun run) => run.IsOpen
         || (service.Spec.Mode.Kind == ModeKind.GlobalJob && run.Outcome == JobOutcome.Complete
-            && run.Number == service.Job!.LastRun && JobPolicy.Of(service.Spec).Schedule.Length == 0);
+            && run.Number == service.Job!.LastRun && ServiceOptions.Schedule.Of(service.Spec).Length == 0);
 
     private static void StopWhatIsOver(TaskPlan plan, Service service, JobRun run, ServiceTask task)
     {

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -15,7 +16,7 @@ internal static class NodeFitness
     /// </summary>
     public static bool MayRunOn(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } }
-        && task.Status.State.HoldsResources() && Exclusiveness.IsIn(state.SpecOf(task).Labels);
+        && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
 
     /// <summary>
     /// The task must run elsewhere at once: its node is lost, or has been emptied for long enough. One that has no

@@ -1,5 +1,6 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Registries;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
@@ -74,7 +75,7 @@ internal static class Revisions
         if (begins != UpdateState.Updating || state.Level < Formats.Lifecycle)
             return begun;
         if (template != old.TemplateRevision)
-            return begun with { Canary = UpdateCanary.Of(next.Spec) };
+            return begun with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
         return begun.Slots > 0 ? begun : null; // as docker has it, more replicas are no update
     }
 

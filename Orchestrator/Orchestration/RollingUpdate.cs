@@ -1,5 +1,6 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Scheduling;
 using Orchestrator.Store;
 
@@ -104,7 +105,8 @@ internal static class RollingUpdate
 
     /// <summary>Whether one more task may be missing for a while because its node is to be left.</summary>
     private static bool HasBudget(TaskPlan plan, ServiceTask task) =>
-        plan.State.Service(task.ServiceId) is not { } service || Draining.BudgetOf(service.Spec) is not { } most
+        plan.State.Service(task.ServiceId) is not { } service
+        || ServiceOptions.MaxUnavailable.Of(service.Spec) is not { } most
         || plan.Wanted.GroupBy(wanted => wanted.Place).Count(slot => slot.Count() > 1 || !slot.Any(Runs)) < most;
 
     /// <summary>
@@ -221,8 +223,8 @@ internal sealed class UpdateProgress
         WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template.Container, Policy.Order);
 
     /// <summary>The two of a slot never run together.</summary>
-    public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsIn(_service.Spec.Labels)
-        || Exclusiveness.IsIn(_plan.State.SpecOf(leaving).Labels)
+    public bool StopsFirst(ServiceTask leaving) => ServiceOptions.Exclusive.Of(_service.Spec)
+        || ServiceOptions.Exclusive.Of(_plan.State.SpecOf(leaving))
         || IsSingleWriter(leaving)
         || UpdateOrder.StopFirst
             == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst));
@@ -386,11 +388,11 @@ internal sealed class UpdateProgress
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
             return _stopping.Value.TryGetValue(task.Place, out var former) && !IsAhead(former.Meta.UpdatedAt
                 + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
-                + UpdateDeadline.Of(_service.Spec));
+                + ServiceOptions.UpdateDeadline.Of(_service.Spec));
         var start = task.Status.State == TaskState.Running ? task.Meta.UpdatedAt // since then it is not ready
             : task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt ? restart.NotBefore
             : task.Meta.CreatedAt;
-        return !IsAhead((start > _began ? start : _began!.Value) + UpdateDeadline.Of(_service.Spec));
+        return !IsAhead((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
     }
 
     private string Reason(ServiceTask task) => task.Status switch

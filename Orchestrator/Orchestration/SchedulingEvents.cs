@@ -47,7 +47,7 @@ internal static class SchedulingEvents
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
             || old.IngressPorts.Except(service?.IngressPorts ?? []).Any());
 
-    private static int LevelOf(Service? service) => service is null ? 0 : Priority.Of(service.Spec.Labels).Level;
+    private static int LevelOf(Service? service) => service is null ? 0 : Priority.Of(service.Spec).Level;
 
     /// <summary>A service is new, gone, or has another name or other labels, as priority is one.</summary>
     public static bool IsLabelledOtherwise(ChangedKey key, StateSnapshot now, StateSnapshot before) =>

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -45,7 +46,7 @@ internal sealed class ServiceIndex
             return;
         if (service.Spec.Mode.IsPerNode)
             _perNode.Add(service.Key);
-        foreach (var after in StartOrder.Of(service.Spec))
+        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
         {
             if (!_waiting.TryGetValue(after.Service, out var waiting))
                 _waiting.Add(after.Service, waiting = []);
@@ -58,7 +59,7 @@ internal sealed class ServiceIndex
         if (service is null)
             return;
         _perNode.Remove(service.Key);
-        foreach (var after in StartOrder.Of(service.Spec))
+        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
             if (_waiting.TryGetValue(after.Service, out var waiting) && waiting.Remove(service.Key)
                 && waiting.Count == 0)
                 _waiting.Remove(after.Service);

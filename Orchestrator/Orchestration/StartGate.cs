@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -12,7 +13,7 @@ internal static class StartGate
     /// <returns>for what they wait; null when they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, Service service)
     {
-        var order = StartOrder.Of(service.Spec);
+        var order = ServiceOptions.DependsOn.Of(service.Spec);
         if (order.IsEmpty || HasStarted(state, service))
             return null;
         foreach (var after in order)

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Store;
 
@@ -122,7 +123,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         };
         // An exclusive task or a writer may have a predecessor to wait for: RollingUpdate.Promote decides.
         var isFree = restart is null && WaitsFor is null && !(State.Revision(service, revision) is { Spec: var spec }
-            && (Exclusiveness.IsIn(spec.Labels) || WritableMounts.NeedSingleWriter(spec.Template.Container, null)));
+            && (ServiceOptions.Exclusive.Of(spec) || WritableMounts.NeedSingleWriter(spec.Template.Container, null)));
         Put(task with { Desired = isFree ? task.Goal : TaskState.Ready });
     }
 

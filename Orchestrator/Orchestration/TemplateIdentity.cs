@@ -1,6 +1,6 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
 
@@ -33,15 +33,14 @@ internal static class TemplateIdentity
         spec with { Template = spec.Template with { Placement = null, Restart = null } };
 
     /// <summary>All other labels of a service are not its tasks' business.</summary>
-    public static bool IsOfTasks(string label) =>
-        Dependencies.IsLabel(label) || Probing.IsLabel(label) || label == LabelNames.Exclusive;
+    public static bool IsOfTasks(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };
 
     /// <summary>Equal bytes = equal meaning.</summary>
     public static byte[] Canonical(ServiceSpec spec) => RecordSerializer.Serialize(new ServiceSpec
     {
         Name = "",
-        Labels = StringMap.Empty.AddRange(spec.Labels.Where(label => IsOfTasks(label.Key)
-            && (label.Key != LabelNames.Exclusive || Exclusiveness.IsIn(spec.Labels)))),
+        Labels = StringMap.Empty.AddRange(spec.Labels.Where(label =>
+            ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value))),
         Template = Normal(SpecDefaults.Insert(WithoutPins(spec).Template)),
         Endpoint = SpecDefaults.Insert(spec.Endpoint),
     });

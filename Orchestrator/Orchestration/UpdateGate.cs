@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -31,7 +32,7 @@ internal static class UpdateGate
     /// <summary>The jobs that hold the service's update back.</summary>
     public static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
-            ? StartOrder.Of(service.Spec).Where(after => after.Condition == StartCondition.Completed)
+            ? ServiceOptions.DependsOn.Of(service.Spec).Where(after => after.Condition == StartCondition.Completed)
                 .Select(after => state.ServiceMeant(after.Service)).OfType<Service>()
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];

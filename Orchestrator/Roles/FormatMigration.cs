@@ -1,7 +1,7 @@
 using Orchestrator.Allocation;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Roles;
@@ -22,7 +22,8 @@ internal static class FormatMigration
         if (Reaches(Formats.Volumes))
         {
             // Tasks of earlier versions left their volumes when a node was lost, and users may rely on that.
-            var labels = cluster.Spec.Labels.SetItem(LabelNames.VolumeFailover, "true").SetItems(cluster.Spec.Labels);
+            var labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "true")
+                .SetItems(cluster.Spec.Labels);
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
             changes.AddRange(VolumeAdoption.Of(state, now));
         }

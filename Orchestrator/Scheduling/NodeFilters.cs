@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
@@ -255,7 +256,8 @@ internal static class NodeFilters
     private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
         !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
-        : null;
+        : OptionRules.LabelRequiring( // pull policies have a filter of their own
+            group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies);
 
     private static bool Can(AgentAbilities ability, SpecialNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;

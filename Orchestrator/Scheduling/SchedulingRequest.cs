@@ -1,5 +1,6 @@
 using System.Text;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
 using Orchestrator.Scheduling.Expressions;
 using Orchestrator.Store;
@@ -28,13 +29,12 @@ internal sealed class SchedulingRequest
         Networks = state.NetworksOf(spec);
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
-        Needs = (Pulling.NeedsNewer(state.Service(service)?.Spec ?? spec) ? AgentAbilities.PullPolicies : 0)
+        Needs = OptionRules.RequiredAbilities(spec, state.Service(service)?.Spec ?? spec)
             | (spec.Template.Container.NamesFiles ? AgentAbilities.TaskFiles : 0)
-            | (NeedsProbesOrFencing(spec) ? AgentAbilities.ProbesAndFencing : 0)
             | (spec.Template.Container.NoNewPrivileges ? AgentAbilities.NoNewPrivileges : 0)
             | (TemplateExpander.HasConditions(spec.Template.Container) ? AgentAbilities.Conditions : 0);
         Dependencies = Model.Dependencies.Of(spec);
-        Strategy = Strategies.Of(spec.Labels) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
+        Strategy = ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
             !NodeNetworks.Has(attachment.Network) && state.Network(new(attachment.Network)) is null)?.Network;
     }
@@ -138,9 +138,6 @@ internal sealed class SchedulingRequest
             return new PoolKey(Strategy, NanoCpus, MemoryBytes, rest);
         }
     }
-
-    private static bool NeedsProbesOrFencing(ServiceSpec spec) =>
-        !spec.Labels.IsEmpty && (Exclusiveness.IsIn(spec.Labels) || spec.Labels.Keys.Any(Probing.IsLabel));
 
     /// <summary>Texts of which no two lists of lists make the same.</summary>
     private static string Joined(params ReadOnlySpan<IEnumerable<string>> lists)

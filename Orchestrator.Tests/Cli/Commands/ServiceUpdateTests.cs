@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Specs;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Tests.Cli.Commands;
 
@@ -121,8 +122,8 @@ public sealed class ServiceUpdateTests
                 ["a"] = "1", ["swarmnet.network-from"] = "db", ["swarmnet.volumes-from"] = "db:ro",
             },
         };
-        DependencyLabels.WriteNetwork(spec, "");
-        DependencyLabels.WriteVolumes(spec, []);
+        spec.Labels = OptionFlags.With(spec.Labels, ServiceOptions.NetworkFrom, "");
+        ListFlags.All(text => text).OfType<OrderedFlag<string>>().Single(flag => flag.Name == "volumes-from").Set(spec, []);
         Assert.That(spec.Labels, Is.EqualTo(new Dictionary<string, string> { ["a"] = "1" }));
     }
 }

@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Allocation.Volumes;
@@ -16,16 +16,13 @@ internal enum FailoverPolicy
     Always,
 }
 
-/// <summary>Reads <see cref="LabelNames.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
+/// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
 internal static class VolumeFailover
 {
     public static FailoverPolicy Of(StateSnapshot state, ServiceId service) =>
-        state.Service(service)?.Spec.Labels.GetValueOrDefault(LabelNames.VolumeFailover) switch
-        {
-            "true" => FailoverPolicy.Always,
-            null when IsClusterDefault(state) => FailoverPolicy.NodeLost,
-            _ => FailoverPolicy.Never,
-        };
+        state.Service(service)?.Spec is { } spec && ServiceOptions.VolumeFailover.IsSet(spec)
+            ? ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never
+            : IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
 
     /// <summary>The task's volumes allow its replacement on no other node.</summary>
     public static bool IsPinned(StateSnapshot state, ServiceTask task) => task.NodeId is { } node
@@ -33,15 +30,9 @@ internal static class VolumeFailover
         && Of(state, task.ServiceId) == FailoverPolicy.Never;
 
     public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes
-        || state.Cluster?.Spec.Labels.GetValueOrDefault(LabelNames.VolumeFailover) == "true";
+        || ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);
 
     /// <param name="node">null: it was removed</param>
     public static bool IsLost(Node? node) =>
         node is null or { IsDown: true } or { Spec.Availability: Availability.Drain };
-
-    /// <returns>null if the label is valid or absent</returns>
-    public static string? ProblemOf(ImmutableSortedDictionary<string, string> labels) =>
-        labels.TryGetValue(LabelNames.VolumeFailover, out var text) && text is not ("true" or "false")
-            ? $"label {LabelNames.VolumeFailover}: '{text}' is not valid: use true or false"
-            : null;
 }

@@ -34,7 +34,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var examined = facts.Networks is null ? null : facts.Node.NodeId;
         var ofCluster = context.Manager?.Store.Current is { } state
             ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
-                .Concat(VolumeDiagnosis.Of(state))
+                .Concat(VolumeDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
             : [];
         IReadOnlyList<FindingDto> findings = [.. Diagnosis.Of(facts).Concat(ofCluster).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);

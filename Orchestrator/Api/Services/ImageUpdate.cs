@@ -1,6 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Registries;
 
 namespace Orchestrator.Api.Services;
@@ -71,10 +71,10 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
     {
         // Images that somebody brings to the nodes have no digest of a registry by which they are found.
-        var nodesHaveIt = Pulling.Of(service.Spec) != PullPolicy.Always;
+        var nodesHaveIt = ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (nodesHaveIt && !mayStayOpen)
             throw ApiException.Conflict($"the nodes ask no registry for service {service.Spec.Name} (label "
-                + $"{LabelNames.Pull}): say which tag it gets, ?tag=…");
+                + $"{ServiceOptions.Pull.Label}): say which tag it gets, ?tag=…");
         if (nodesHaveIt || wanted.Digest.Length > 0)
             return new Resolved(wanted.Text);
         var header = RegistryCredentials.HeaderFor(wanted.Text, service.RegistryAuth);

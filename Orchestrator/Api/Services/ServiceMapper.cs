@@ -91,7 +91,7 @@ internal static class ServiceMapper
         JobIteration = new ObjectVersionDto { Index = job.LastRun },
         LastExecution = job.Newest?.StartedAt ?? service.Meta.CreatedAt,
         Runs = Wire.ListOrNull(job.Runs, Run),
-        NextExecution = JobSchedule.TryParse(JobPolicy.Of(service.Spec), out var schedule, out _)
+        NextExecution = JobSchedule.TryParse(service.Spec, out var schedule, out _)
             ? schedule.NextAfter(now)
             : null,
     };

@@ -3,7 +3,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
 using Orchestrator.Scheduling.Explaining;
@@ -60,21 +60,11 @@ internal static class ServiceWrites
     {
         if (spec.Mode.Kind != ModeKind.Replicated)
             ClusterLevel.Require(manager, Formats.Lifecycle, "services with a task on each node, and jobs");
-        if (spec.Labels.ContainsKey(LabelNames.DependsOn))
-            ClusterLevel.Require(
-                manager, Formats.Lifecycle, $"services that start after others (label {LabelNames.DependsOn})");
-        if (spec.Labels.Keys.FirstOrDefault(label => Probing.IsLabel(label)
-            || (label == LabelNames.Exclusive && Exclusiveness.IsIn(spec.Labels))
-            || label is LabelNames.UpdateCanary or LabelNames.UpdateDeadline or LabelNames.MaxUnavailable
-                or LabelNames.Reschedule) is { } lifecycle)
-            ClusterLevel.Require(manager, Formats.Lifecycle, $"services with label {lifecycle}");
-        if (spec.Labels.ContainsKey(LabelNames.VolumeFailover))
-            ClusterLevel.Require(manager, Formats.Volumes, $"services with label {LabelNames.VolumeFailover}");
+        OptionSupport.Require(manager, spec);
         if (spec.MatchesEitherDay)
             ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
         if (spec.Template.Container.NoNewPrivileges)
             ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
-        NotReadyValidator.Check(manager, spec);
         if (!spec.Template.Networks.IsEmpty)
             ClusterLevel.Require(manager, Formats.Networks, "networks of services");
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
@@ -82,8 +72,6 @@ internal static class ServiceWrites
                 ErrorCodes.IngressUnavailable);
         if (spec.Template.Container.NamesFiles)
             ClusterLevel.Require(manager, Formats.Secrets, "secrets and configs of services");
-        if (Pulling.NeedsNewer(spec))
-            ClusterLevel.Require(manager, Formats.Images, $"pull policies (label {LabelNames.Pull})");
     }
 
     /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
@@ -211,7 +199,7 @@ internal static class ServiceWrites
     {
         if (JobRuns.InTheWay(old, next.Spec) is { } run)
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} goes on, and its label "
-                + $"{LabelNames.ScheduleOverlap} forbids another beside it: wait for its end");
+                + $"{ServiceOptions.ScheduleOverlap.Label} forbids another beside it: wait for its end");
         DependencyValidator.CheckRing(next, state);
         return Revisions.Next(state, old, Connected(state, next, out var growth), begins, message, now).Concat(growth);
     }

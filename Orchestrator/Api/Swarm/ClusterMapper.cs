@@ -1,12 +1,11 @@
 using System.Globalization;
 using Orchestrator.Allocation;
-using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
-using Orchestrator.Scheduling;
 
 namespace Orchestrator.Api.Swarm;
 
@@ -57,7 +56,8 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? VolumeFailover.ProblemOf(labels))
+        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read)
+            ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem
             ? throw ApiException.Bad(problem)
             : read;
@@ -97,9 +97,9 @@ internal static class ClusterMapper
     }
 
     private static SchedulingStrategy Strategy(ImmutableSortedDictionary<string, string> labels) =>
-        Strategies.ProblemOf(labels) is { } problem
+        ServiceOptions.Strategy.Validate(labels.GetValueOrDefault(ServiceOptions.Strategy.Label)) is { } problem
             ? throw ApiException.Bad(problem)
-            : Strategies.Of(labels) ?? SchedulingStrategy.Spread;
+            : ServiceOptions.Strategy.Read(labels) ?? SchedulingStrategy.Spread;
 
     private static double Overcommit(ImmutableSortedDictionary<string, string> labels)
     {

@@ -3,7 +3,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Security;
 using Orchestrator.Store;
 
@@ -24,7 +24,7 @@ internal static class ClusterWrites
             Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
         };
         Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
-        if (next.Spec.Labels.ContainsKey(LabelNames.VolumeFailover))
+        if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
             ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
         var applied = await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct);
         if (!applied.Accepted)

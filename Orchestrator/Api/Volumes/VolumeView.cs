@@ -2,7 +2,7 @@ using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes;
@@ -76,7 +76,7 @@ internal sealed class VolumeView(StateSnapshot state)
 
     /// <summary>A scheduled job needs its volumes between its runs too.</summary>
     private static IEnumerable<ServiceTask> NextRunOf(Service service) =>
-        service.Spec.Labels.ContainsKey(LabelNames.Schedule)
+        ServiceOptions.Schedule.IsSet(service.Spec)
             ? Enumerable.Range(1, (int)Math.Max(1, service.Spec.Mode.TotalCompletions)).Select(slot => new ServiceTask
             {
                 Id = default, ServiceId = service.Id, Revision = service.TemplateRevision, Slot = slot,

@@ -1,6 +1,6 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Scheduling;
 using Orchestrator.Store;
 
@@ -30,7 +30,7 @@ internal static class VolumeWarnings
             if (VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount)
                 && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous))
-                && spec.Labels.GetValueOrDefault(LabelNames.VolumeFailover) != "true")
+                && !ServiceOptions.VolumeFailover.Of(spec))
                 yield return SharedByReplicas(state, name);
         }
     }

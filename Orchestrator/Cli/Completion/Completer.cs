@@ -58,9 +58,6 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
         "--availability" => ["active", "pause", "drain"],
         "--role" => ["worker", "manager"],
         "--mode" => ModeNames.All,
-        "--strategy" => Specs.PlacementFlags.Strategies,
-        "--balance" => Specs.PlacementFlags.Balancing,
-        "--rebalance" => Specs.PlacementFlags.Rebalancing,
         "--restart-condition" => ["none", "on-failure", "any"],
         "--update-order" or "--rollback-order" => ["stop-first", "start-first"],
         "--update-failure-action" => ["pause", "continue", "rollback"],
@@ -69,7 +66,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
         "--format" => ["table", "json"],
         "--template-driver" => ["golang"],
         Specs.ImageFlags.Resolve => [Specs.ImageFlags.Always, Specs.ImageFlags.Changed, Specs.ImageFlags.Never],
-        _ => [],
+        _ => Specs.OptionFlags.ChoicesOf(flag),
     };
 
     private async Task<IReadOnlyList<string>> ArgumentsAsync(CliCommand command, int before) => command.Completes switch

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Specs;
 
@@ -10,7 +10,7 @@ internal static class AffinityLabel
     /// <exception cref="CliException">the label is no list: somebody wrote it by hand</exception>
     public static IReadOnlyList<string>? Read(ServiceSpecDto spec)
     {
-        if (spec.Labels?.GetValueOrDefault(LabelNames.Affinities) is not { } text)
+        if (spec.Labels?.GetValueOrDefault(ServiceOptions.Affinities.Label) is not { } text)
             return null;
         try
         {
@@ -19,18 +19,19 @@ internal static class AffinityLabel
         catch (JsonException)
         {
             throw CliException.Usage(
-                $"the label {LabelNames.Affinities} is not a JSON list of texts",
-                fix: $"remove it with --label-rm {LabelNames.Affinities}");
+                $"the label {ServiceOptions.Affinities.Label} is not a JSON list of texts",
+                fix: $"remove it with --label-rm {ServiceOptions.Affinities.Label}");
         }
     }
 
     public static void Write(ServiceSpecDto spec, IReadOnlyList<string>? affinities)
     {
         var labels = (spec.Labels ?? new Dictionary<string, string>())
-            .Where(label => label.Key != LabelNames.Affinities)
+            .Where(label => label.Key != ServiceOptions.Affinities.Label)
             .ToDictionary(label => label.Key, label => label.Value, StringComparer.Ordinal);
         if (affinities is { Count: > 0 })
-            labels[LabelNames.Affinities] = JsonSerializer.Serialize([.. affinities], TextListJson.Default.StringArray);
+            labels[ServiceOptions.Affinities.Label] =
+                JsonSerializer.Serialize([.. affinities], TextListJson.Default.StringArray);
         spec.Labels = labels;
     }
 }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Syntax;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Specs;
 
@@ -16,29 +15,19 @@ internal static class ImageFlags
     public const string Changed = "changed";
     public const string Never = "never";
 
-    public static readonly string[] Pulling = [Always, "missing", Never];
-
     public static IEnumerable<Option> Options() =>
     [
         Flag.Text(Resolve, "Ask the registry what the tag means now, so that all tasks run the same image: always, "
             + "changed (only when another image is named), never (default always)", "when"),
         Flag.Switch(NoResolve, $"The same as {Resolve} never"),
         Flag.Switch(WithAuth, "Give the nodes your credentials for the image's registry; see swarmnet login"),
-        Flag.Text("--pull", "When nodes ask the registry for an image that is not pinned: always, missing, never "
-            + "(default always)", "when"),
     ];
-
-    public static void Apply(Invocation run, ServiceSpecDto spec)
-    {
-        if (run.Choice("--pull", Pulling) is { } pull)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Pull}={pull}");
-    }
 
     /// <summary>
     /// Somebody brings the images to the nodes. Those have no digest of a registry by which they are found.
     /// </summary>
     public static bool NodesHaveIt(ServiceSpecDto spec) =>
-        spec.Labels?.GetValueOrDefault(LabelNames.Pull) is { } pull && pull != Always;
+        spec.Labels?.GetValueOrDefault(ServiceOptions.Pull.Label) is { } pull && pull != Always;
 
     /// <summary>null when it was not said.</summary>
     public static string? WhenToResolve(Invocation run) =>

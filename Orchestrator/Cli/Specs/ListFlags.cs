@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Syntax;
+using Orchestrator.Model.Options;
 using Orchestrator.Scheduling.Affinities;
 using Orchestrator.Scheduling.Expressions;
 
@@ -47,8 +48,7 @@ internal static class ListFlags
             Get = spec => spec.Placement().Constraints,
             Set = (spec, list) => spec.Placement().Constraints = list,
         },
-        new OrderedFlag<string>(
-            "affinity", "Near or away from others: service==cache, service!=~self @ node.labels.zone")
+        new OrderedFlag<string>(ServiceOptions.Affinities.Flag[2..], ServiceOptions.Affinities.Help)
         {
             Removed = "an affinity, however it is written",
             Parse = text => [text],
@@ -57,15 +57,17 @@ internal static class ListFlags
             Get = AffinityLabel.Read,
             Set = AffinityLabel.Write,
         },
-        new OrderedFlag<string>("volumes-from", "Run beside a task of this service, share its volumes: cache, cache:ro")
+        new OrderedFlag<string>(ServiceOptions.VolumesFrom.Flag[2..], ServiceOptions.VolumesFrom.Help)
         {
-            Value = "service",
-            Removed = "what is shared of a service",
+            Value = ServiceOptions.VolumesFrom.Type.Name,
+            Removed = "the shared volumes of a service",
             Parse = text => [text],
-            Key = DependencyLabels.ServiceOf,
-            Means = (text, value) => DependencyLabels.ServiceOf(text) == DependencyLabels.ServiceOf(value),
-            Get = DependencyLabels.ReadVolumes,
-            Set = DependencyLabels.WriteVolumes,
+            Key = source => source.Split(':')[0],
+            Means = (text, source) => text.Split(':')[0] == source.Split(':')[0],
+            Get = spec => spec.Labels?.GetValueOrDefault(ServiceOptions.VolumesFrom.Label)
+                ?.Split(',', StringSplitOptions.TrimEntries),
+            Set = (spec, sources) => spec.Labels =
+                OptionFlags.With(spec.Labels, ServiceOptions.VolumesFrom, string.Join(',', sources ?? [])),
         },
         new OrderedFlag<string>("dns", "DNS server")
         {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Words;
@@ -10,17 +9,6 @@ namespace Orchestrator.Cli.Specs;
 /// <summary>Resources, where tasks go, logs, and how many.</summary>
 internal static class PlacementFlags
 {
-    public const string VolumeFailover = "--volume-failover";
-
-    private const int HighestPriority = 1000;
-
-    public static readonly string[] Strategies = ["spread", "binpack", "random"];
-
-    public static readonly string[] Rebalancing = ["auto", "off"];
-
-    /// <summary>How connections are shared among tasks.</summary>
-    public static readonly string[] Balancing = ["roundrobin", "source"];
-
     public static IEnumerable<Option> Options() =>
     [
         Flag.Text("--limit-cpu", "CPUs it may use at most, 0.5 or 2", "decimal"),
@@ -31,65 +19,16 @@ internal static class PlacementFlags
         Flag.Text("--replicas", "Number of tasks (default 1)", "uint"),
         Flag.Text("--replicas-max-per-node", "Tasks on one node at most (default 0 = no limit)", "uint"),
         Flag.Text("--max-concurrent", "Job tasks that run at once (default: all)", "uint"),
-        Flag.Text("--strategy", "How to choose among nodes that fit: spread, binpack, random", "strategy"),
-        Flag.Text("--priority", "From -1000 to 1000 (default 0): higher is placed first when room is short", "int"),
-        Flag.Switch("--preempt", "It may push out tasks of lower priority when it fits nowhere"),
-        Flag.Text("--rebalance", "auto: move tasks when nodes join or come back (default off)", "auto|off"),
-        Flag.Text("--max-unavailable", "Tasks that may be missing while a drained node is left (default: as updates)",
-            "uint"),
-        Flag.Text("--reschedule", "When its node does not answer: never, or a time to wait before it runs elsewhere "
-            + "(default 0s)", "never|duration"),
-        Flag.Switch("--exclusive", "Never two tasks of a slot at once, even when a node is cut off"),
-        Flag.Switch(VolumeFailover, "Let tasks start without their local volumes instead of waiting (for caches)"),
-        Flag.List("--depends-on", "Start after this service: db, db:healthy or migrate:completed", "service"),
-        Flag.Text("--network-from", "Run beside a task of this service, and share its network", "service"),
         Flag.Text("--log-driver", "Log driver of the containers"),
         Flag.List("--log-opt", "Option of the log driver, key=value"),
         Flag.Text("--endpoint-mode", "What its name stands for: one address (vip) or all tasks (dnsrr; default vip)"),
-        Flag.Switch("--publish-not-ready", "List tasks in DNS (tasks.NAME, dnsrr) before they are ready"),
-        Flag.Text("--balance", "source: a client stays at its task (default roundrobin)", "roundrobin|source"),
     ];
-
-    /// <param name="labels">of a service or of the cluster</param>
-    public static IReadOnlyDictionary<string, string>? WithVolumeFailover(
-        Invocation run, IReadOnlyDictionary<string, string>? labels) => run.Has(VolumeFailover)
-        ? KeyValues.With(labels, $"{LabelNames.VolumeFailover}={(run.IsOn(VolumeFailover) ? "true" : "false")}")
-        : labels;
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
     {
         ApplyResources(run, spec);
         if (run.Has("--replicas-max-per-node"))
             spec.Placement().MaxReplicas = run.Count("--replicas-max-per-node") ?? 0;
-        if (run.Choice("--strategy", Strategies) is { } strategy)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Strategy}={strategy}");
-        if (run.Parse("--priority", ParsePriority) is { } priority)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Priority}={priority}");
-        if (run.Has("--preempt"))
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.Preempt}={(run.IsOn("--preempt") ? "true" : "false")}");
-        if (run.Choice("--rebalance", Rebalancing) is { } rebalance)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Rebalance}={rebalance}");
-        if (run.Has("--publish-not-ready"))
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.PublishNotReady}={(run.IsOn("--publish-not-ready") ? "true" : "false")}");
-        if (run.Choice("--balance", Balancing) is { } balance)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Balance}={balance}");
-        if (run.Count("--max-unavailable") is { } most)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.MaxUnavailable}={most}");
-        if (run.Text("--reschedule") is { } wait)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Reschedule}={(wait == "never"
-                ? wait : DurationSyntax.Format(run.Read("--reschedule", wait, DurationSyntax.ParseNanoseconds)))}");
-        if (run.Has("--exclusive"))
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.Exclusive}={(run.IsOn("--exclusive") ? "true" : "false")}");
-        spec.Labels = WithVolumeFailover(run, spec.Labels);
-        if (run.Has("--depends-on"))
-            spec.Labels = string.Join(',', run.List("--depends-on")) is { Length: > 0 } others
-                ? KeyValues.With(spec.Labels, $"{LabelNames.DependsOn}={others}")
-                : KeyValues.Without(spec.Labels, [LabelNames.DependsOn]);
-        if (run.Text("--network-from") is { } network)
-            DependencyLabels.WriteNetwork(spec, network);
         if (run.Choice("--endpoint-mode", "vip", "dnsrr") is { } mode)
             spec.Endpoint().Mode = mode;
         if (run.Has("--log-driver") || run.Has("--log-opt"))
@@ -109,12 +48,6 @@ internal static class PlacementFlags
         if (run.Parse("--reserve-memory", SizeSyntax.ParseBytes) is { } reservedMemory)
             spec.Reservations().MemoryBytes = reservedMemory;
     }
-
-    private static int ParsePriority(string text) =>
-        int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var priority)
-            && priority is >= -HighestPriority and <= HighestPriority
-            ? priority
-            : throw new FormatException($"need a whole number from -{HighestPriority} to {HighestPriority}");
 
     private static DriverDto LogDriver(Invocation run)
     {

@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Syntax;
-using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Specs;
@@ -17,10 +15,6 @@ internal static class PolicyFlags
         Flag.Text("--restart-max-attempts", "Restarts at most (default without limit)", "uint"),
         Flag.Text("--restart-window", "Time in which restarts count", "duration"),
         .. Rollout("update", "update", "pause, continue, rollback"),
-        Flag.Text("--update-deadline", "Time after which a new task that does not run has failed (default 10m)",
-            "duration"),
-        Flag.Text("--update-canary", "Wait after so many new tasks for swarmnet service promote (default 0 = never)",
-            "uint"),
         .. Rollout("rollback", "roll back", "pause, continue"),
     ];
 
@@ -38,10 +32,6 @@ internal static class PolicyFlags
     {
         ApplyRestart(run, spec);
         spec.UpdateConfig = Rollout(run, "--update-", spec.UpdateConfig, ["pause", "continue", "rollback"]);
-        if (run.Parse("--update-deadline", DurationSyntax.ParseNanoseconds) is { } deadline)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.UpdateDeadline}={DurationSyntax.Format(deadline)}");
-        if (run.Count("--update-canary") is { } canary)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.UpdateCanary}={canary}");
         spec.RollbackConfig = Rollout(run, "--rollback-", spec.RollbackConfig, ["pause", "continue"]);
     }
 

@@ -33,8 +33,8 @@ internal static class SpecBuilder
 
     private static IEnumerable<Option> CommonOptions() =>
         [
-            .. ContainerFlags.Options(), .. HealthFlags.Options(), .. ProbeFlags.Options(), .. PolicyFlags.Options(),
-            .. PlacementFlags.Options(), .. ImageFlags.Options(), .. JobFlags.Options(),
+            .. ContainerFlags.Options(), .. HealthFlags.Options(), .. PolicyFlags.Options(),
+            .. PlacementFlags.Options(), .. ImageFlags.Options(), .. OptionFlags.Options(),
         ];
 
     /// <summary>The first argument is the image, the others replace its command.</summary>
@@ -81,10 +81,8 @@ internal static class SpecBuilder
     {
         ContainerFlags.Apply(run, spec);
         HealthFlags.Apply(run, spec);
-        ProbeFlags.Apply(run, spec);
         PolicyFlags.Apply(run, spec);
         PlacementFlags.Apply(run, spec);
-        ImageFlags.Apply(run, spec);
-        JobFlags.Apply(run, spec);
+        OptionFlags.Apply(run, spec);
     }
 }

@@ -1,6 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Compose.Reading;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Compose.Planning;
 
@@ -42,7 +42,8 @@ internal sealed class ServiceConnections
         else
             return new ServiceConnections
             {
-                Labels = [KeyValuePair.Create(LabelNames.NetworkFrom, stack.Marks.NameOf(mode[OfService.Length..]))],
+                Labels = [KeyValuePair.Create(
+                    ServiceOptions.NetworkFrom.Label, stack.Marks.NameOf(mode[OfService.Length..]))],
             };
         return new ServiceConnections();
     }

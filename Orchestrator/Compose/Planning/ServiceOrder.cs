@@ -1,4 +1,4 @@
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Compose.Planning;
 
@@ -13,10 +13,10 @@ internal static class ServiceOrder
     {
         var waits = string.Join(',', Waits(service, stack));
         if (waits.Length > 0)
-            yield return KeyValuePair.Create(LabelNames.DependsOn, waits);
+            yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, waits);
         var sources = string.Join(',', Sources(service, stack));
         if (sources.Length > 0)
-            yield return KeyValuePair.Create(LabelNames.VolumesFrom, sources);
+            yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
     }
 
     /// <summary>Each service behind those that it waits for, else as they are written.</summary>

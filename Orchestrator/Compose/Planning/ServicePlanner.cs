@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Compose.Planning;
@@ -54,11 +55,11 @@ internal static class ServicePlanner
             case null:
                 return [];
             case "always":
-                return [KeyValuePair.Create(LabelNames.Pull, "always")];
+                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "always")];
             case "missing" or "if_not_present":
-                return [KeyValuePair.Create(LabelNames.Pull, "missing")];
+                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "missing")];
             case "never":
-                return [KeyValuePair.Create(LabelNames.Pull, "never")];
+                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "never")];
             default:
                 service.Warning("pull_policy", "has no effect: known are always, missing and never");
                 return [];

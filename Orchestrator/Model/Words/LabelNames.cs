@@ -1,41 +1,11 @@
 namespace Orchestrator.Model.Words;
 
 /// <summary>
-/// Every label of ours, by its name. What Docker's objects have no field for travels in them, so that any Docker client
-/// can read and write it.
+/// The <c>swarmnet.*</c> labels other than the options of services, which <see cref="Options.ServiceOptions"/> has.
 /// </summary>
 public static class LabelNames
 {
-    // Of a service; what it means for its tasks. Strategy and VolumeFailover are the cluster's too.
-    public const string Affinities = "swarmnet.affinities";
-    public const string Balance = "swarmnet.balance";
-    public const string DependsOn = "swarmnet.depends-on";
-    public const string Exclusive = "swarmnet.exclusive";
-    public const string MaxUnavailable = "swarmnet.max-unavailable";
-    public const string NetworkFrom = "swarmnet.network-from";
-    public const string Preempt = "swarmnet.preempt";
-    public const string Priority = "swarmnet.priority";
-    public const string PublishNotReady = "swarmnet.publish-not-ready";
-    public const string Pull = "swarmnet.pull";
-    public const string Rebalance = "swarmnet.rebalance";
-    public const string Reschedule = "swarmnet.reschedule";
-    public const string Strategy = "swarmnet.strategy";
-    public const string UpdateCanary = "swarmnet.update-canary";
-    public const string UpdateDeadline = "swarmnet.update-deadline";
-    public const string VolumeFailover = "swarmnet.volume-failover";
-    public const string VolumesFrom = "swarmnet.volumes-from";
-
-    // Beginnings: what is asked, how and when follows.
-    public const string Ready = "swarmnet.ready.";
-    public const string Live = "swarmnet.live.";
-
-    // Of a job.
-    public const string BackoffLimit = "swarmnet.backoff-limit";
-    public const string Schedule = "swarmnet.schedule";
-    public const string ScheduleMissed = "swarmnet.schedule.missed";
-    public const string ScheduleOverlap = "swarmnet.schedule.concurrency";
-    public const string ScheduleTimeZone = "swarmnet.schedule.timezone";
-    public const string TimeToLive = "swarmnet.ttl-after-finished";
+    public const string Prefix = "swarmnet.";
 
     // Of the cluster.
     public const string DownAfter = "swarmnet.down-after";
@@ -83,4 +53,15 @@ public static class LabelNames
 
     /// <summary>No label, but an option of an endpoint: which attachment of the cluster it stands for.</summary>
     public const string AttachOption = "swarmnet.attach";
+
+    public static ImmutableArray<string> OfCluster { get; } = [DownAfter, Overcommit, RescheduleAfter, SuspectAfter];
+
+    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, Slots];
+
+    /// <summary>Set by swarmnet itself. Tools copy them into specs, which causes no warning.</summary>
+    public static ImmutableArray<string> Generated { get; } =
+    [
+        NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
+        ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption,
+    ];
 }

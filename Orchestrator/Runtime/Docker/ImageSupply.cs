@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Registries;
 
 namespace Orchestrator.Runtime.Docker;
@@ -49,7 +49,7 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time)
         if (await HasAsync(task.Container.Image, ct))
             return;
         if (task.Pull == PullPolicy.Never)
-            throw Missing(task, $"its service says that it is not to be pulled ({LabelNames.Pull})");
+            throw Missing(task, $"its service says that it is not to be pulled ({ServiceOptions.Pull.Label})");
         if (ImageName.IsDigest(task.Container.Image))
             throw Missing(task, "no registry gives an image by its id");
         if (await PullAsync(task, mustBeNew: false, ct) is { Length: > 0 } refusal)

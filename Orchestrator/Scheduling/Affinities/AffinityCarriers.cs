@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Scheduling.Affinities;
 
@@ -25,15 +24,15 @@ public static class AffinityCarriers
     /// The labels that carry expressions, of those that the spec has, and are no JSON array of texts.
     /// </summary>
     public static IEnumerable<string> Malformed(ServiceSpec spec) =>
-        from name in new[] { LabelNames.Affinities, ClassicAffinities, ClassicConstraints, ClassicWhitelists }
+        from name in new[] { ServiceOptions.Affinities.Label, ClassicAffinities, ClassicConstraints, ClassicWhitelists }
         from labels in new[] { spec.Labels, spec.Template.Container.Labels }
-        where labels.TryGetValue(name, out var text) && !TryRead(text, out _)
+        where labels.TryGetValue(name, out var text) && OptionTypes.JsonList.Parse(text).Expected is not null
         select name;
 
     /// <summary>As they were written, in the order of the carriers; what is no list counts as one expression.</summary>
     public static ImmutableArray<string> AffinitiesOf(ServiceSpec spec) =>
         [
-            .. OfLabels(spec, LabelNames.Affinities), .. OfLabels(spec, ClassicAffinities),
+            .. OfLabels(spec, ServiceOptions.Affinities.Label), .. OfLabels(spec, ClassicAffinities),
             .. OfEntries(spec, AffinityEntry),
         ];
 
@@ -64,7 +63,7 @@ public static class AffinityCarriers
     }
 
     internal static bool HasAffinities(ServiceSpec spec) =>
-        HasLabel(spec, LabelNames.Affinities) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);
+        ServiceOptions.Affinities.IsSet(spec) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);
 
     internal static ParsedAffinities Parsed(ServiceSpec spec) =>
         HasAffinities(spec)
@@ -85,32 +84,13 @@ public static class AffinityCarriers
     private static IEnumerable<string> OfLabels(ServiceSpec spec, string name) =>
         from labels in new[] { spec.Labels, spec.Template.Container.Labels }
         where labels.ContainsKey(name)
-        from text in TryRead(labels[name], out var texts) ? texts : [labels[name]]
+        from text in OptionTypes.JsonList.Parse(labels[name]).Value
         select text;
 
     private static IEnumerable<string> OfEntries(ServiceSpec spec, string prefix) =>
         from entry in spec.Template.Container.Env
         where entry.StartsWith(prefix, StringComparison.Ordinal)
         select entry[prefix.Length..];
-
-    private static bool TryRead(string json, out string[] texts)
-    {
-        texts = [];
-        try
-        {
-            using var document = JsonDocument.Parse(json);
-            var root = document.RootElement;
-            if (root.ValueKind != JsonValueKind.Array
-                || root.EnumerateArray().Any(item => item.ValueKind != JsonValueKind.String))
-                return false;
-            texts = [.. root.EnumerateArray().Select(item => item.GetString()!)];
-            return true;
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
-        {
-            return false; // the latter two: halves of characters
-        }
-    }
 }
 
 /// <summary>The affinities of a spec, taken apart once for as long as it lives.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Scheduling.Expressions;
 
@@ -46,8 +47,8 @@ internal static class RefusalDetails
     }
 
     public static RefusalDetail PullPolicy(Candidate candidate) => new(
-        $"label {LabelNames.Pull} is set, and its version of swarmnet{VersionOf(candidate)} does not know it",
-        $"upgrade swarmnet there, or take the label away: --label-rm {LabelNames.Pull}");
+        $"label {ServiceOptions.Pull.Label} is set, and its version of swarmnet{VersionOf(candidate)} does not know it",
+        $"upgrade swarmnet there, or take the label away: --label-rm {ServiceOptions.Pull.Label}");
 
     public static RefusalDetail Files(Candidate candidate) => new(
         $"the service uses secrets or configs, and its swarmnet{VersionOf(candidate)} cannot give tasks any",

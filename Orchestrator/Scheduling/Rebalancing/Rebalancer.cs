@@ -1,5 +1,5 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Scheduling.Rebalancing;
@@ -30,12 +30,8 @@ public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArra
 /// </summary>
 public static class Rebalancer
 {
-    public const string Automatic = "auto";
-    public const string Off = "off";
-
     /// <summary>The service wants it without being asked.</summary>
-    public static bool IsAutomatic(Service service) =>
-        service.Spec.Labels.GetValueOrDefault(LabelNames.Rebalance) == Automatic;
+    public static bool IsAutomatic(Service service) => ServiceOptions.AutoRebalance.Of(service.Spec);
 
     /// <summary>Marks the tasks: their replacements follow from that, within the limits of updates.</summary>
     /// <returns>changes that hold only for the service as it was</returns>

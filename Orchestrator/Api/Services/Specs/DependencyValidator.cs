@@ -1,6 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Services.Specs;
@@ -11,8 +11,6 @@ internal static class DependencyValidator
     /// <summary>What can be told from the spec alone.</summary>
     public static void Check(ServiceSpec spec)
     {
-        if (Dependencies.ProblemOf(spec) is { } problem)
-            throw ApiException.Bad(problem);
         if (!Dependencies.Of(spec).Any(dependency => dependency.Network))
             return;
         var container = spec.Template.Container;
@@ -27,8 +25,8 @@ internal static class DependencyValidator
             _ => null,
         };
         if (own is not null)
-            throw ApiException.Bad($"label {LabelNames.NetworkFrom}: a task that shares the network of another "
-                + $"cannot have {own} of its own; set them on the service whose network it is");
+            throw ApiException.Bad($"label {ServiceOptions.NetworkFrom.Label}: a task that shares the network of "
+                + $"another cannot have {own} of its own; set them on the service whose network it is");
     }
 
     /// <summary>Tasks that wait for each other in a ring would never start.</summary>
@@ -47,7 +45,7 @@ internal static class DependencyValidator
 
     private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec) =>
         Dependencies.Of(spec).Select(dependency => (dependency.Service, "share of"))
-            .Concat(StartOrder.Of(spec).Select(after => (after.Service, "wait for")));
+            .Concat(ServiceOptions.DependsOn.Of(spec).Select(after => (after.Service, "wait for")));
 
     /// <returns>names from that one to the service; null when it does not depend on it</returns>
     private static ImmutableArray<string>? PathTo(

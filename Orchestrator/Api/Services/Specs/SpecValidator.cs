@@ -1,13 +1,9 @@
-using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
-using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Affinities;
 using Orchestrator.Scheduling.Expressions;
-using Orchestrator.Scheduling.Preemption;
-using Orchestrator.Scheduling.Rebalancing;
 
 namespace Orchestrator.Api.Services.Specs;
 
@@ -35,18 +31,12 @@ internal static class SpecValidator
         ResourceValidator.Check(spec.Template.Resources);
         Placement(spec.Template.Placement, kept);
         Affinities(spec, kept);
+        if (OptionRules.Validate(spec) is { } problem)
+            throw ApiException.Bad(problem);
         DependencyValidator.Check(spec);
         AttachmentValidator.Check(spec.Template.Networks);
-        if ((Priority.ProblemOf(spec.Labels) ?? Strategies.ProblemOf(spec.Labels) ?? Balancing.ProblemOf(spec)
-            ?? Pulling.ProblemOf(spec) ?? UpdateDeadline.ProblemOf(spec) ?? UpdateCanary.ProblemOf(spec)
-            ?? VolumeFailover.ProblemOf(spec.Labels)
-            ?? JobPolicy.ProblemOf(spec) ?? StartOrder.ProblemOf(spec) ?? Draining.ProblemOf(spec)
-            ?? NotReadyTasks.ProblemOf(spec)
-            ?? Rescheduling.ProblemOf(spec) ?? Probing.ProblemOf(spec) ?? Exclusiveness.ProblemOf(spec)) is { } problem)
-            throw ApiException.Bad(problem);
-        if (!JobSchedule.TryParse(JobPolicy.Of(spec), out _, out var schedule) && schedule.Length > 0)
+        if (!JobSchedule.TryParse(spec, out _, out var schedule) && schedule.Length > 0)
             throw ApiException.Bad(schedule);
-        Rebalancing(spec);
         if (spec.Template.LogDriver is { } driver)
         {
             Texts.NoZero("TaskTemplate.LogDriver.Name", driver.Name);
@@ -144,14 +134,6 @@ internal static class SpecValidator
             PlainKey(text, affinity.Label, kept);
             PlainKey(text, affinity.Topology?.Key ?? "", kept);
         }
-    }
-
-    private static void Rebalancing(ServiceSpec spec)
-    {
-        if (spec.Labels.TryGetValue(LabelNames.Rebalance, out var value)
-            && value is not (Rebalancer.Automatic or Rebalancer.Off))
-            throw ApiException.Bad($"label {LabelNames.Rebalance}: unknown value '{value}', need "
-                + $"{Rebalancer.Automatic} or {Rebalancer.Off}");
     }
 
     private static bool IsSpreadKey(string key) =>

@@ -1,6 +1,6 @@
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 
@@ -21,8 +21,9 @@ internal static class SpecWarnings
     {
         var warnings = OfClassicSwarm.Where(old => Carries(spec, old.Entry, old.Label))
             .Select(old => $"without effect: {old.Entry} of classic Swarm; {old.Instead}").ToList();
-        if (Balancing.IsBySource(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
-            warnings.Add($"without effect: {LabelNames.Balance}={Balancing.Source}; with endpoint mode dnsrr the "
+        warnings.AddRange(LabelWarnings.Of(spec));
+        if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
+            warnings.Add($"without effect: {ServiceOptions.BalanceBySource.Label}=source; with endpoint mode dnsrr the "
                 + "clients choose among the tasks themselves");
         warnings.AddRange(spec.Template.Container.Mounts
             .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))

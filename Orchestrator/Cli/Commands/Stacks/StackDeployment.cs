@@ -2,7 +2,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Commands.Services;
-using Orchestrator.Model.Words;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Commands.Stacks;
 
@@ -116,7 +116,7 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
     }
 
     private static bool AwaitsCompletion(ServiceStep step, ServiceStep job) =>
-        (step.Wanted.Labels?.GetValueOrDefault(LabelNames.DependsOn) ?? "")
+        (step.Wanted.Labels?.GetValueOrDefault(ServiceOptions.DependsOn.Label) ?? "")
             .Split(',', StringSplitOptions.TrimEntries).Contains($"{job.Name}:completed");
 
     private async Task SendServiceAsync(ServiceStep step, CancellationToken ct)

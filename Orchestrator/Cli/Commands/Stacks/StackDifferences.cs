@@ -25,7 +25,11 @@ internal static class StackDifferences
         Write(output, "secret", steps.Secrets);
         Write(output, "config", steps.Configs);
         foreach (var step in steps.Services.Where(step => step.IsChange))
+        {
             Write(output, step);
+            foreach (var warning in step.Change?.Warnings ?? step.Placement?.Warnings ?? [])
+                output.WriteLine($"    warning: {warning}");
+        }
         output.WriteLine(Sum(steps));
     }
 
@@ -55,8 +59,6 @@ internal static class StackDifferences
         output.WriteLine($"{Changed} service {step.Name}: {Replaced(change)}");
         foreach (var field in change.Changes)
             output.WriteLine($"    {SpecChanges.Line(field)}");
-        foreach (var warning in change.Warnings ?? [])
-            output.WriteLine($"    warning: {warning}");
     }
 
     private static string Waits(ServiceStep step) =>

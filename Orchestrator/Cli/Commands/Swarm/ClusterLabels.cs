@@ -3,6 +3,7 @@ using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Specs;
 using Orchestrator.Cli.Syntax;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
@@ -34,7 +35,7 @@ internal static class ClusterLabels
         Flag.Text(Down, "Silence after which a node counts as lost (default: three heartbeats)", "duration"),
         Flag.Text(Reschedule, "When the tasks of a lost node run elsewhere, unless their service says it (default 0s)",
             "never|duration"),
-        Flag.Switch(PlacementFlags.VolumeFailover, "Let tasks start without their local volumes when a node is down or "
+        Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false; true in upgraded clusters)"),
     ];
 
@@ -42,8 +43,7 @@ internal static class ClusterLabels
     public static bool Apply(Invocation run, SwarmSpecDto spec)
     {
         var before = spec.Labels;
-        if (run.Choice("--strategy", PlacementFlags.Strategies) is { } strategy)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.Strategy}={strategy}");
+        spec.Labels = OptionFlags.Apply(run, ServiceOptions.Strategy, spec.Labels);
         if (run.Parse("--overcommit", ParseShare) is { } share)
             spec.Labels = KeyValues.With(
                 spec.Labels, $"{LabelNames.Overcommit}={share.ToString(CultureInfo.InvariantCulture)}");
@@ -53,7 +53,7 @@ internal static class ClusterLabels
                 spec.Labels = KeyValues.With(
                     spec.Labels, $"{label}={(flag == Reschedule && time == "never" ? time
                         : DurationSyntax.Format(run.Read(flag, time, DurationSyntax.ParseNanoseconds)))}");
-        spec.Labels = PlacementFlags.WithVolumeFailover(run, spec.Labels);
+        spec.Labels = OptionFlags.Apply(run, ServiceOptions.VolumeFailover, spec.Labels);
         return !ReferenceEquals(before, spec.Labels);
     }
 

@@ -1,0 +1,20 @@
+using Orchestrator.Model.Options;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Doctor;
+
+/// <summary>
+/// Reports stored labels that have no effect. The response to a cluster update has no field for warnings, and clients
+/// may discard the warnings about a service.
+/// </summary>
+internal static class LabelDiagnosis
+{
+    private const int MaxFindings = 20;
+
+    public static IEnumerable<Finding> Of(StateSnapshot state) =>
+        (state.Cluster is { } cluster ? LabelWarnings.Of(cluster.Spec) : [])
+            .Concat(state.Services.Values.SelectMany(service => LabelWarnings.Of(service.Spec)))
+            .Take(MaxFindings)
+            .Select(warning => new Finding(
+                Severity.Warn, "labels", warning, "the setting is not applied", "correct or remove the label"));
+}

@@ -1,0 +1,70 @@
+using System.CommandLine;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Syntax;
+using Orchestrator.Model.Options;
+
+namespace Orchestrator.Cli.Specs;
+
+/// <summary>The flags of <see cref="ServiceOptions"/>. <see cref="ListFlags"/> has the editable lists.</summary>
+internal static class OptionFlags
+{
+    private static IEnumerable<ServiceOption> Declared =>
+        ServiceOptions.All.Where(option => option.Type.FlagKind != FlagKind.EditableList);
+
+    public static IEnumerable<Option> Options() => Declared.Select(FlagOf);
+
+    /// <summary>The values that shell completion offers after a flag.</summary>
+    public static string[] ChoicesOf(string flag) =>
+        [.. Declared.Where(option => option.Flag == flag).SelectMany(option => option.Type.Choices)];
+
+    public static void Apply(Invocation run, ServiceSpecDto spec)
+    {
+        RemoveReplacedProbe(run, ServiceOptions.Readiness, spec);
+        RemoveReplacedProbe(run, ServiceOptions.Liveness, spec);
+        foreach (var option in Declared)
+            spec.Labels = Apply(run, option, spec.Labels);
+    }
+
+    /// <returns>the same instance if the flag was not given</returns>
+    public static IReadOnlyDictionary<string, string>? Apply(
+        Invocation run, ServiceOption option, IReadOnlyDictionary<string, string>? labels) =>
+        run.Has(option.Flag) ? With(labels, option, ValueOf(run, option.Flag, option.Type)) : labels;
+
+    /// <param name="value">an empty value removes the label</param>
+    public static IReadOnlyDictionary<string, string>? With(
+        IReadOnlyDictionary<string, string>? labels, ServiceOption option, string value) =>
+        value.Length > 0
+            ? KeyValues.With(labels, $"{option.Label}={value}")
+            : KeyValues.Without(labels, [option.Label]);
+
+    private static Option FlagOf(ServiceOption option)
+    {
+        var help = option.Default is null ? option.Help : $"{option.Help} (default {option.Default})";
+        return option.Type.FlagKind switch
+        {
+            FlagKind.Switch => Flag.Switch(option.Flag, option.Default == "false" ? option.Help : help),
+            FlagKind.List or FlagKind.EditableList => Flag.List(option.Flag, help, option.Type.Name),
+            FlagKind.Value => Flag.Text(option.Flag, help, option.Type.Name),
+        };
+    }
+
+    private static string ValueOf(Invocation run, string flag, OptionType type) => type switch
+    {
+        { FlagKind: FlagKind.Switch } => run.IsOn(flag) ? "true" : "false",
+        { FlagKind: FlagKind.List } => string.Join(',', run.ParseEach(flag, type.Normalize)),
+        { Choices.IsEmpty: false } => run.Choice(flag, [.. type.Choices])!,
+        _ => run.Read(flag, run.Text(flag)!, type.Normalize),
+    };
+
+    /// <summary>A new target replaces the previous one. An empty target removes the whole probe.</summary>
+    private static void RemoveReplacedProbe(Invocation run, ProbeOptions probe, ServiceSpecDto spec)
+    {
+        var given = probe.Targets.Select(target => target.Flag).Where(run.Has).ToArray();
+        if (given.Length == 0)
+            return;
+        if (given.Length > 1)
+            throw CliException.Usage($"{given[0]} and {given[1]} exclude each other");
+        var removed = run.Text(given[0]) is "" ? probe.All : [.. probe.Targets];
+        spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
+    }
+}
