@@ -65,7 +65,6 @@ if [ "$arch" != "$own" ]; then
   chmod +x "$linker"
   other=("-p:CppCompilerAndLinker=$linker" "-p:ObjCopyName=${compilers%gcc}objcopy")
 fi
-# Analyzers speak when the tests are built; here they would take as long as the compiler.
-dotnet publish Orchestrator -c Release -r "linux-${arch/amd64/x64}" -o $output -v q -p:RunAnalyzers=false $managed "${other[@]}"
+dotnet publish Orchestrator -c Release -r "linux-${arch/amd64/x64}" -o $output -v q $managed "${other[@]}"
 # The next build changes it, and the list of what is inside is made of it.
 cp Orchestrator/obj/project.assets.json "artifacts/assets-$arch.json"

@@ -18,7 +18,8 @@ can_have_networks() {
 }
 if [ "${1:-}" != apart ]; then
   say dotnet build Orchestrator -c Release
-  dotnet build Orchestrator -c Release -v q
+  # A single compiler run is too short to repay the JIT's profiling or a background collector.
+  DOTNET_TieredPGO=0 DOTNET_gcConcurrent=0 dotnet build Orchestrator -c Release -v q
   if can_have_networks; then exec unshare --net --mount --propagation slave bash scripts/quickstart.sh apart; fi
   publish=mode=host,target=8080
 else

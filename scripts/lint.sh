@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# Runs the static checks and reports the findings of all of them. Files in scripts/lint/exempt.txt are not checked.
+#
+#   scripts/lint.sh [CHECK...]    shell, python, javascript, csharp; default: all
+#
+# Needs npm and the Debian packages shellcheck, pyflakes3 and mypy. Exit code 1: a finding or a missing tool.
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
+config=scripts/lint output=artifacts/lint tools=artifacts/lint/node_modules/.bin
+mkdir -p $output
+
+files() { # files PATHSPEC...: committed or not
+  local file
+  git ls-files --cached --others --exclude-standard -- "$@" | while read -r file; do
+    [[ ! -f $file ]] || grep -qxF "$file" $config/exempt.txt || echo "$file"
+  done
+}
+
+with_files() { xargs -r -d '\n' "$@"; }
+
+check_shell() {
+  files ':!*.cs' | with_files grep -lIzP '\A#!.*\b(ba)?sh\b' | with_files shellcheck
+}
+
+check_python() {
+  local status=0
+  files '*.py' | with_files pyflakes3 || status=1
+  files 'scripts/*.py' | with_files -n 1 mypy --strict --no-error-summary --cache-dir $output/mypy || status=1
+  return $status
+}
+
+install_node_tools() {
+  cmp -s $config/package-lock.json $output/installed.json && return
+  cp $config/package{,-lock}.json $output &&
+    npm ci --prefix $output --include=dev --ignore-scripts --no-audit --no-fund --loglevel error >/dev/null &&
+    cp $config/package-lock.json $output/installed.json
+}
+
+check_types() {
+  local report
+  report=$(files 'Orchestrator/*.js' 'Orchestrator/*.mjs' | with_files $tools/tsc --allowJs --checkJs --noEmit \
+    --strict --skipLibCheck --target es2023 --module preserve --pretty false 2>&1) && return
+  [[ -n $report ]] || return 1
+  # tsc also reports on the exempt files that a checked file imports. Indented lines continue a finding.
+  awk -F'(' 'NR == FNR { exempt[$0]; next } /^[^ ]/ { hidden = $1 in exempt } !hidden { print; found = 1 }
+    END { exit found }' $config/exempt.txt - <<<"$report"
+}
+
+check_javascript() {
+  local status=0
+  install_node_tools || return
+  files '*.js' '*.mjs' | with_files $tools/biome lint --error-on-warnings || status=1
+  check_types || status=1
+  return $status
+}
+
+check_csharp() {
+  local status=0 log=$output/csharp.txt
+  # Findings stay warnings, so that one in the product does not hide those in the tests. An incremental build would not
+  # repeat them. The separate output and compiler let this run beside tests; IDE0005 needs the documentation file.
+  dotnet build Orchestrator.Tests -c Release -v q --artifacts-path $output/dotnet --no-incremental \
+    --disable-build-servers -p:RunAnalyzers=true -p:GenerateDocumentationFile=true -p:TreatWarningsAsErrors=false \
+    >$log 2>&1 || { status=1; tail -n 5 $log; }
+  grep -E ': (warning|error) ' $log | sed "s|^$PWD/||; s| \[/.*||" | sort -u && status=1
+  return $status
+}
+
+(($#)) || set -- shell python javascript csharp
+failed=()
+for check; do
+  case $check in
+    shell) check_shell ;;
+    python) check_python ;;
+    javascript) check_javascript ;;
+    csharp) check_csharp ;;
+    *) echo "usage: lint.sh [shell|python|javascript|csharp]..." >&2; exit 2 ;;
+  esac || failed+=("$check")
+done
+((${#failed[@]} == 0)) || { echo "lint failed: ${failed[*]}"; exit 1; }
+echo "lint passed: $*"
