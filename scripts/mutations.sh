@@ -14,7 +14,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 root=$PWD
 patches=$root/Orchestrator.Tests/Testdata/mutations
 most_seeds=${MOST_SEEDS:-2000}
-lifecycle_tests='ControlPlaneSimulationTests|ClusterSimulationTests'
+lifecycle_tests='(ControlPlaneSimulationTests|ClusterSimulationTests)&TestCategory!=Long'
+export SWARMNET_TEST_SCALE=long
 
 names=("$@")
 [ $# -gt 0 ] || mapfile -t names < <(cd "$patches" && ls ./*.patch | sed -E 's|^\./||; s|\.patch$||')
@@ -57,7 +58,7 @@ try_lifecycle() {
   fi
   (cd "$tree" && git apply --whitespace=nowarn "$patch") 2>"$log" ||
     { echo "$name: DOES NOT APPLY any more"; cat "$log"; return 1; }
-  if ! dotnet build "$tree/Orchestrator.Tests" -c Release -v q -p:RunAnalyzers=false >"$log" 2>&1; then
+  if ! dotnet build "$tree/Orchestrator.Tests" -c Release -v q >"$log" 2>&1; then
     echo "$name: DOES NOT COMPILE"
     grep -m3 error "$log"
   elif dotnet test "$tree/Orchestrator.Tests" -c Release --no-build --filter "$lifecycle_tests" -- \

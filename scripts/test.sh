@@ -1,70 +1,48 @@
 #!/usr/bin/env bash
-# Runs every test. As root it first installs what the tests of real engines and networks need (Debian packages);
-# without root, or without them, those tests are skipped and counted as skipped. So are the tests of upgrades in a clone
-# that lacks the commits of the released versions: their binaries are built from the history, once.
+# Builds and runs one tier of the tests (docs/internals/testing.md). The last line is "N passed, N failed, N skipped".
 #
-#   scripts/test.sh             everything
-#   scripts/test.sh FILTER      only tests whose full name contains FILTER
+#   scripts/test.sh                  in-process tests, a sample of seeds, a few real daemons; any user, installs nothing
+#   scripts/test.sh --all            adds lint, the native binary, real engines and networks, the browser and upgrades;
+#                                    as root it installs the Debian packages that these need
+#   scripts/test.sh --long           adds many seeds, chaos, installations, real machines and benchmarks; needs root
+#   scripts/test.sh [TIER] FILTER    only the tests whose full name contains FILTER
+#
+# A test that lacks a prerequisite is skipped. With SWARMNET_TEST_STRICT=1 it fails instead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
 
-releases=(34b414c e38a8a5)
+tier=sample
+case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
+filter=${1:-}
+[[ $# -le 1 && $filter != -* ]] || { echo "usage: test.sh [--all|--long] [FILTER]" >&2; exit 2; }
+export SWARMNET_TEST_SCALE=${SWARMNET_TEST_SCALE:-$tier}
+
+# Benchmarks and the LongRun fixtures take their settings from bench.sh and chaos.sh.
+if [[ $tier == long ]]; then
+  eligible='TestCategory!=Benchmark&FullyQualifiedName!~LongRun.' hang_timeout=60m
+else
+  eligible='TestCategory!=Benchmark&TestCategory!=Long' hang_timeout=10m
+fi
+
 results=artifacts/test-results
-rm -rf "$results"; mkdir -p "$results"
+rm -rf $results; mkdir -p $results; touch $results/failed-steps
 
-scripts/need-packages.sh docker.io iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack \
-  strace curl prometheus chromium shellcheck
-
-check_scripts() {
-  local exempt=(scripts/{chaos.sh,lab,mutations.sh,publish.sh,quickstart.sh,test.sh,try-package.sh})
-  command -v shellcheck >/dev/null || { echo "shellcheck is not installed: scripts are not checked"; return; }
-  grep -rlIzP '\A#!.*\b(ba)?sh\b' .ci scripts samples | grep -vxFf <(printf '%s\n' "${exempt[@]}") | xargs shellcheck
+step() { # step NAME COMMAND...: records the output, the time and a failure, for the report
+  local began=$SECONDS outcome=ok
+  "${@:2}" >"$results/$1.txt" 2>&1 || { outcome=FAILED; echo "$1" >>$results/failed-steps; }
+  printf '%6d s  %s, from %d s: %s\n' $((SECONDS - began)) "$1" "$began" $outcome
 }
 
-fill_lab_cache() { # ahead of the tests, whose time limits leave no room for downloads
-  [ "$(id -u)" = 0 ] || return 0
-  { scripts/lab-cache engine && scripts/lab-cache images; } >/dev/null ||
-    echo "Debian 13's packages could not be fetched: the tests that need them will fail"
-}
-
-build_release() { # build_release COMMIT
-  local program=artifacts/released/$1/swarmnet source
-  [ ! -x "$program" ] || return 0
-  [ "$(uname -m)" = x86_64 ] || { echo "no released version for $(uname -m): upgrades are not tested"; return 0; }
-  git cat-file -e "$1^{commit}" 2>/dev/null || { echo "no commit $1 here: upgrades from it are not tested"; return 0; }
-  echo "building the released version $1"
-  source=$(mktemp -d)
-  git archive "$1" | tar x -C "$source"
-  # Neither compiled ahead of time nor trimmed: that would take longer than the tests that run it.
-  dotnet publish "$source/Orchestrator" -c Release -r linux-x64 -o "$source/out" -v q -p:RunAnalyzers=false \
-    -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=false -p:PublishReadyToRunComposite=false &&
-    install -D "$source/out/swarmnet" "$program"
-  rm -rf "$source"
-  [ -x "$program" ]
-}
-
-timed() { # timed NAME COMMAND ...
-  local began=$SECONDS code=0
-  "${@:2}" || code=$?
-  printf '%6d s  %s, from %d s\n' $((SECONDS - began)) "$1" "$began" >>"$results/times"
-  return $code
-}
-
-build_releases() {
-  local commit
-  for commit in "${releases[@]}"; do timed "build of $commit" build_release "$commit" || status=$?; done
-}
-
-make_binary() {
-  timed "native build" scripts/publish.sh
-  export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
+required_step() {
+  step "$@"
+  if grep -qx "$1" $results/failed-steps; then cat "$results/$1.txt"; exit 1; fi
 }
 
 # A test belongs to the first lane that has a matching condition, so each runs exactly once.
 declare -A filters
 unclaimed=
-lane() { # lane NAME CONDITION ...: a part of the full name, or TestCategory=CATEGORY
+lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATEGORY
   local condition any='' before=$unclaimed
   for condition in "${@:2}"; do
     case $condition in
@@ -76,65 +54,123 @@ lane() { # lane NAME CONDITION ...: a part of the full name, or TestCategory=CAT
 }
 lane alone OverlayLossTests LoadedClusterTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
-lane upgrades ReleasedDataTests UpgradeTests
+lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
 lane applications Integration.ApplicationTests ComposeFilesLabTests OldestEngineTests
 lane labs TestCategory=Lab
-lane daemons Integration Tests.Networking
-lane simulations Tests.Simulation StorageCrashTests
-filters[parts]=${unclaimed:1}
+lane daemons Tests.Integration
+filters[unit]=${unclaimed:1}
+filters[networks]="${filters[labs]}&FullyQualifiedName!~Tests.Integration"
+filters[labs]+='&FullyQualifiedName~Tests.Integration'
+filters[smoke]=TestCategory=Smoke
+filters[filtered]="FullyQualifiedName~$filter"
 
-# What hangs is ended after ten minutes without news: two hundred kills alone take four where all else runs beside them.
-# The NUnit adapter silently drops a filter that selects more tests than its limit, 2000 by default.
-run() { # run LANE
-  timed "lane $1" dotnet test Orchestrator.Tests -c Release --no-build -v q --filter "${filters[$1]}" \
-    --logger "trx;LogFileName=$1.trx" --logger "console;verbosity=normal" --results-directory "$results" \
-    --blame-hang-timeout 10m -- NUnit.AssemblySelectLimit=1000000 >"$results/$1.txt" 2>&1
+run() { # run LANE [WORKERS]: without workers, fixtures run one at a time
+  # The NUnit adapter silently drops a filter that selects more tests than its limit, 2000 by default.
+  step "$1" dotnet test Orchestrator.Tests/bin/Release/net10.0/Orchestrator.Tests.dll \
+    --filter "${filters[$1]}&$eligible" --logger "trx;LogFileName=$1.trx" --logger "console;verbosity=normal" \
+    --results-directory $results --blame-hang-timeout $hang_timeout -- NUnit.AssemblySelectLimit=1000000 \
+    "NUnit.NumberOfTestWorkers=${2:-0}" "NUnit.TestOutputXml=$PWD/$results/$1"
 }
 
-trap wait EXIT # tests that are under way when something else fails
-status=0
-check_scripts
-timed "lab cache" fill_lab_cache &
-timed build dotnet build Orchestrator.Tests -c Release -v q
+# The server collector's threads wait for each other when other processes occupy the cores.
+run_unit() { DOTNET_gcServer=0 run unit $(($(nproc) + 1)); }
+
+install_prerequisites() {
+  local packages=(docker.io iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
+    prometheus chromium wireguard-go zsh fish shellcheck pyflakes3 mypy)
+  command -v npm >/dev/null || packages+=(npm)
+  [[ $tier != long ]] || packages+=(debootstrap)
+  scripts/need-packages.sh "${packages[@]}" || return
+  # Ahead of the tests, whose timeouts leave no room for downloads.
+  ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; }
+}
+
+build_native() {
+  required_step native-build scripts/publish.sh
+  export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
+}
+
+filter_needs_releases() {
+  local file fixture
+  while read -r file; do
+    fixture=${file%.cs} fixture=${fixture//\//.}
+    [[ $fixture != *"$filter"* && $filter != *"${fixture##*.}"* ]] || return 0
+    [[ $(grep -oP 'public (async Task|Task|void) \K\w+' "$file") != *"$filter"* ]] || return 0
+  done < <(grep -rl --include '*Tests.cs' ReleasedVersion.Require Orchestrator.Tests/Integration)
+  return 1
+}
+
+run_all() {
+  # CPU-bound work ends before real daemons start, whose timeouts it would overrun. Lint only takes idle time.
+  step lint nice -n 19 scripts/lint.sh &
+  run_unit & local busy=($!)
+  { step released-builds scripts/build-releases.sh; run engines; } & busy+=($!)
+  build_native
+  wait "${busy[@]}"
+  run labs &
+  run daemons &
+  { run networks; run upgrades; } &
+  run applications
+  wait
+  # These tests count single lost requests, so they need a quiet machine.
+  run alone
+}
+
+run_long() {
+  step raft-seeds scripts/simulate.sh --seeds 20000
+  step chaos scripts/chaos.sh
+  step chaos-rounds scripts/chaos.sh --peer swarmnet --minutes 1
+  step benchmarks scripts/bench.sh --smoke
+  step git-installation scripts/try-package.sh "$PWD"
+  step machines scripts/try-machines.sh "$SWARMNET_BINARY"
+}
+
+count() { # count COUNTER [LANE]
+  find $results -maxdepth 1 -name "${2:-*}.trx" -exec grep -hoP "<Counters[^>]* $1=\"\K\d+" {} + |
+    awk '{ sum += $1 } END { print sum + 0 }'
+}
+
+report() {
+  local name passed failed skipped
+  passed=$(count passed) failed=$(($(count executed) - passed)) skipped=$(($(count total) - $(count executed)))
+  echo "slowest fixtures:"
+  scripts/slowest-fixtures.py $results/*/Orchestrator.Tests.xml || true
+  echo "$SECONDS s in all"
+  grep -h -A5 'outcome="NotExecuted"' $results/*.trx | sed -nE 's/.*<Message>([^<]*).*/skipped: \1/p' |
+    sort | uniq -c || true
+  while read -r name; do
+    echo "$name failed; full output: $results/$name.txt"
+    if (($(count failed "$name"))); then
+      awk '/^  (Passed|Skipped|Failed) /{ show = /^  Failed /; lines = 0 } show && lines++ < 40' "$results/$name.txt"
+    else # lint, a script or a crashed test host counts as one failure
+      tail -n 40 "$results/$name.txt"
+      failed=$((failed + 1))
+    fi
+  done <$results/failed-steps
+  if [[ ${SWARMNET_TEST_STRICT:-} == 1 ]] && ((skipped)); then
+    echo "SWARMNET_TEST_STRICT=1: skipped tests count as failed"
+    failed=$((failed + skipped)) skipped=0
+  fi
+  ((passed + failed)) || echo "no test ran"
+  echo "$passed passed, $failed failed, $skipped skipped"
+  ((passed > 0 && failed == 0))
+}
+
+trap wait EXIT # lanes that are still running when a build fails
+echo "building; the output of each step goes to $results"
+if [[ $tier != sample ]]; then step prerequisites install_prerequisites & fi
+required_step build dotnet build Orchestrator.Tests -c Release -v q
 wait
-if [ $# -gt 0 ]; then
-  make_binary
-  build_releases
-  filters[chosen]="FullyQualifiedName~$1"
-  run chosen || status=$?
+if [[ -n $filter ]]; then
+  [[ $tier == sample ]] || build_native
+  if filter_needs_releases; then required_step released-builds scripts/build-releases.sh; fi
+  run filtered
+elif [[ $tier == sample ]]; then
+  run smoke &
+  run_unit
+  wait
 else
-  # Most tests wait most of the time, so lanes share the machine. All builds end before real daemons start, whose
-  # timeouts they would overrun. Tests that count single lost requests run last, on a quiet machine.
-  (renice -n 10 $BASHPID >/dev/null; run parts) & lanes=($!)
-  (renice -n 10 $BASHPID >/dev/null; run simulations) & lanes+=($!)
-  run engines & lanes+=($!)
-  (build_releases; exit "$status") & builds=$!
-  make_binary
-  wait $builds || status=$?
-  run labs & lanes+=($!)
-  run daemons & lanes+=($!)
-  run applications || status=$?
-  run upgrades || status=$?
-  for pid in "${lanes[@]}"; do wait "$pid" || status=$?; done
-  run alone || status=$?
+  run_all
+  [[ $tier != long ]] || run_long
 fi
-echo "slowest fixtures:"
-scripts/slowest-fixtures.py "$results"/*.trx || true
-echo "builds and lanes, $SECONDS s in all:"
-cat "$results/times"
-# Why tests were skipped, with their number; then each failure with its message, last, where a reader looks first.
-grep -h -A5 'outcome="NotExecuted"' "$results"/*.trx | sed -nE 's/.*<Message>([^<]*).*/skipped: \1/p' | sort | uniq -c || true
-awk '/^  (Passed|Skipped|Failed) /{failed = /^  Failed /; lines = 0} failed && lines++ < 40' "$results"/*.txt
-
-count() { # count OUTCOME, in all parts
-  local sum=0 one
-  for one in $(grep -ho '<Counters [^>]*>' "$results"/*.trx | sed -E "s/.* $1=\"([0-9]+)\".*/\1/"); do sum=$((sum + one)); done
-  echo "$sum"
-}
-# What is neither passed nor failed was skipped: measurements that run only when asked for, and what this machine lacks.
-passed=$(count passed) failed=$(($(count executed) - $(count passed)))
-skipped=$(($(count total) - $(count executed)))
-if [ "$status" -ne 0 ] && [ "$failed" -eq 0 ]; then tail -n 40 "$results"/*.txt; exit "$status"; fi
-if [ "$passed" -eq 0 ]; then echo "no test ran"; exit 1; fi
-echo "$passed passed, $failed failed, $skipped skipped"
-exit "$status"
+report

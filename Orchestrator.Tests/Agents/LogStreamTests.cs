@@ -7,6 +7,7 @@ namespace Orchestrator.Tests.Agents;
 
 [TestFixture]
 [CancelAfter(120_000)]
+[NonParallelizable]
 internal sealed class LogStreamTests
 {
     private const int MostStreams = 8;

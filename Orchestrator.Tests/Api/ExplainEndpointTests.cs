@@ -6,6 +6,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Api;
 
 /// <summary>What the scheduler would do, over the API; nothing of it is written.</summary>
+[NonParallelizable]
 public sealed class ExplainEndpointTests
 {
     private ApiHost host = null!;

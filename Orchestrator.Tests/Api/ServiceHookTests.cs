@@ -16,6 +16,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Api;
 
 /// <summary>A registry or a pipeline that gives a service new images through a secret address.</summary>
+[NonParallelizable]
 public sealed class ServiceHookTests
 {
     private readonly KeptLog log = new();

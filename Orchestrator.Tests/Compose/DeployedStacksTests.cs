@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Compose;
 /// <summary>The files of <see cref="DockerStacksTests"/>, from the command line to the managers and back.</summary>
 public sealed class DeployedStacksTests
 {
-    private static IEnumerable<string> Cases => DockerStacksTests.Cases;
+    private static IEnumerable<string> Cases => DockerStacksTests.ValidCases;
 
     [TestCaseSource(nameof(Cases))]
     public async Task A_stack_that_is_deployed_again_is_not_changed_and_leaves_nothing_when_it_goes(string name)
@@ -20,8 +20,6 @@ public sealed class DeployedStacksTests
             return;
         }
         var stack = new DockerStack(Path.Combine(folder, name));
-        if (DockerStacksTests.PlanOf(stack.Commands[^1].Input) is null)
-            Assert.Ignore("there is no plan of them");
         await using var host = await ApiHost.StartManagerAsync();
         foreach (var line in stack.Setup)
             Assert.That((await RunAsync(host, stack, [.. ShellWords.Split(line).Skip(1)])).ExitCode, Is.Zero, line);

@@ -21,6 +21,10 @@ public sealed class DockerStacksTests
         ? Directory.EnumerateDirectories(folder).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)
         : [""];
 
+    /// <summary>The cases with valid files. Invalid files have no plan to compare or deploy.</summary>
+    internal static IEnumerable<string> ValidCases => Cases.Where(name =>
+        Folder is not { } folder || IsValid(new DockerStack(Path.Combine(folder, name)).Commands[^1].Input));
+
     [TestCaseSource(nameof(Cases))]
     public void A_stack_is_planned_as_docker_deploys_it(string name)
     {
@@ -49,7 +53,7 @@ public sealed class DockerStacksTests
         Assert.That(MeantDifferences.Without(name, differences), Is.Empty, "these are no differences any more");
     }
 
-    [TestCaseSource(nameof(Cases))]
+    [TestCaseSource(nameof(ValidCases))]
     public void Files_that_are_printed_as_one_are_planned_the_same(string name)
     {
         if (Folder is null)
@@ -57,11 +61,7 @@ public sealed class DockerStacksTests
         var stackFolder = Path.Combine(Folder, name);
         var input = new DockerStack(stackFolder).Commands[^1].Input;
         var merged = Path.Join(Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)), "merged.yml");
-        if (PlanOf(input) is not { } plan)
-        {
-            Assert.Ignore("there is no plan of them");
-            return;
-        }
+        var plan = StackPlanner.Plan(input);
         var text = Encoding.UTF8.GetBytes(StackPlanner.Merge(input, variablesStay: false));
         var printed = StackPlanner.Plan(input with
         {
@@ -70,16 +70,16 @@ public sealed class DockerStacksTests
         Assert.That(Seen(printed, stackFolder).ToJsonString(), Is.EqualTo(Seen(plan, stackFolder).ToJsonString()));
     }
 
-    /// <returns>null when the files cannot be deployed</returns>
-    internal static StackPlan? PlanOf(ComposeInput input)
+    private static bool IsValid(ComposeInput input)
     {
         try
         {
-            return StackPlanner.Plan(input);
+            _ = StackPlanner.Plan(input);
+            return true;
         }
         catch (ComposeException)
         {
-            return null;
+            return false;
         }
     }
 

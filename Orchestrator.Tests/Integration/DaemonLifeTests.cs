@@ -4,6 +4,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>Tasks do not notice what happens to their daemon.</summary>
+[Category("Smoke")]
 internal sealed class DaemonLifeTests
 {
     [Test]

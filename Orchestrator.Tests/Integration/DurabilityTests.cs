@@ -1,18 +1,17 @@
-using System.Globalization;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>A real process is killed again and again while clients write: what was acknowledged is there.</summary>
+[Category("Smoke")]
 internal sealed class DurabilityTests
 {
     private const int Clients = 4;
-    private static readonly int Kills = int.Parse(
-        Environment.GetEnvironmentVariable("SWARMNET_TEST_KILLS") ?? "200", CultureInfo.InvariantCulture);
+    private static readonly int Kills = TestScale.Choose(sample: 10, all: 60, longRun: 200);
 
     /// <summary>Two daemons side by side, each with half of the kills: most of the time goes into starting them.</summary>
     [Test]
-    public Task Two_hundred_kills_lose_no_acknowledged_service_and_leave_none_half_made() =>
+    public Task Repeated_kills_lose_no_acknowledged_service_and_leave_none_half_made() =>
         Task.WhenAll(KillAgainAndAgainAsync(seed: 1), KillAgainAndAgainAsync(seed: 2));
 
     private static async Task KillAgainAndAgainAsync(int seed)

@@ -4,7 +4,7 @@ namespace Orchestrator.Tests.Integration;
 
 /// <summary>Three hosts with real engines, driven once with each client.</summary>
 [TestFixture(Client.Swarmnet)]
-[TestFixture(Client.Docker)]
+[TestFixture(Client.Docker, Category = "Long")]
 [Category("Lab")]
 [NonParallelizable]
 internal sealed class LabClusterTests(Client client)

@@ -4,7 +4,7 @@ namespace Orchestrator.Tests.Integration;
 
 /// <summary>Thirty tasks behind a published port that is asked all the time, at every host, whatever is done to them.</summary>
 [TestFixture(Client.Swarmnet)]
-[TestFixture(Client.Docker)]
+[TestFixture(Client.Docker, Category = "Long")]
 [Category("Lab")]
 [NonParallelizable]
 internal sealed class LoadedClusterTests(Client client)

@@ -1,7 +1,7 @@
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>What people install, in a clean Debian without .NET.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Long")]
 internal sealed class PackageTests
 {
     private const int NoDebian = 3;

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>The quick start and what follows it, on one host without an engine, as a user types it.</summary>
-[TestFixture(Client.Swarmnet)]
+[TestFixture(Client.Swarmnet, Category = "Smoke")]
 [TestFixture(Client.Docker)]
 internal sealed class SingleHostTests(Client client)
 {

@@ -4,6 +4,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>A manager and a worker on one host, each a daemon of its own.</summary>
+[Category("Smoke")]
 internal sealed class TwoNodesTests
 {
     private DaemonProcess _manager = null!;

@@ -5,6 +5,7 @@ using Orchestrator.Networking.Routing;
 
 namespace Orchestrator.Tests.Networking;
 
+[Category("Lab")]
 public sealed class ConnectorTests
 {
     private const string Endpoint = "bb35e707bed7aa11bb35e707bed7aa11bb35e707bed7aa11bb35e707bed7aa11";

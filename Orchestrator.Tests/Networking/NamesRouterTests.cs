@@ -9,6 +9,7 @@ namespace Orchestrator.Tests.Networking;
 
 /// <summary>Names with the router's own rules between task and helper.</summary>
 [NonParallelizable]
+[Category("Lab")]
 public sealed class NamesRouterTests
 {
     [Test]

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Integration.Chaos;
 namespace Orchestrator.Tests.Peers;
 
 /// <summary>Rounds for as long as one likes: <c>scripts/chaos.sh --peer</c>, which reads the last line.</summary>
-[Explicit("takes long"), NonParallelizable]
+[Explicit("needs scripts/chaos.sh"), Category("Long"), NonParallelizable]
 internal sealed class PeerLongRun
 {
     /// <summary>As the product's managers take them under faults.</summary>

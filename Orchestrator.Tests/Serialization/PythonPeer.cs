@@ -17,7 +17,7 @@ internal static class PythonPeer
     private static byte[] Run(string mode, byte[] input)
     {
         if (!File.Exists(Python))
-            Assert.Fail($"{Python} does not exist: apt-get install python3-msgpack");
+            Assert.Ignore("needs python3-msgpack");
         var script = Path.Combine(
             TestContext.CurrentContext.TestDirectory, "Testdata", "Serialization", "msgpack_peer.py");
         using var process = Process.Start(new ProcessStartInfo(Python, [script, mode])
@@ -34,6 +34,8 @@ internal static class PythonPeer
         process.StandardOutput.BaseStream.CopyTo(output);
         process.WaitForExit();
         var text = errors.GetAwaiter().GetResult();
+        if (text.Contains("msgpack is missing", StringComparison.Ordinal))
+            Assert.Ignore("needs python3-msgpack");
         Assert.That(process.ExitCode, Is.Zero, $"{Python} {script} {mode}: {text}");
         return output.ToArray();
     }

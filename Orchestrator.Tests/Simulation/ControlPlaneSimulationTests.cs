@@ -17,6 +17,8 @@ public sealed class ControlPlaneSimulationTests
     private const int Hundred = 100;
     private const string Full = "addresses of network small";
 
+    private static readonly int SeedsPerHundred = TestScale.Choose(sample: 10, all: 40, longRun: Hundred);
+
     [Test]
     public void Whatever_happens_nothing_is_overcommitted_and_in_the_end_everything_runs([Range(1, Long)] int seed)
     {
@@ -34,7 +36,7 @@ public sealed class ControlPlaneSimulationTests
     [Test]
     public void No_address_is_given_twice_or_lost_in_a_hundred_short_lives([Range(1, 10)] int hundred)
     {
-        for (var seed = hundred * Hundred; seed < (hundred + 1) * Hundred; seed++)
+        for (var seed = hundred * Hundred; seed < (hundred * Hundred) + SeedsPerHundred; seed++)
         {
             var plane = new ControlPlane(seed);
             AddNetworks(plane);
@@ -43,7 +45,7 @@ public sealed class ControlPlaneSimulationTests
     }
 
     /// <summary>Some ten minutes; what it finds becomes a life of its own.</summary>
-    [Test, Explicit("twenty thousand lives")]
+    [Test, Category("Long")]
     public void Every_kind_of_service_comes_to_what_was_asked_for_in_many_lives([Range(100, 299)] int hundred) =>
         Every_kind_of_service_comes_to_what_was_asked_for_in_a_hundred_lives(hundred);
 
@@ -51,7 +53,7 @@ public sealed class ControlPlaneSimulationTests
     [Test]
     public void Every_kind_of_service_comes_to_what_was_asked_for_in_a_hundred_lives([Range(21, 23)] int hundred)
     {
-        for (var seed = hundred * Hundred; seed < (hundred + 1) * Hundred; seed++)
+        for (var seed = hundred * Hundred; seed < (hundred * Hundred) + SeedsPerHundred; seed++)
         {
             var plane = new ControlPlane(seed);
             plane.Propose(new Transaction { Format = Formats.Lifecycle });

@@ -7,6 +7,7 @@ using static Orchestrator.Primitives.Instruments;
 namespace Orchestrator.Tests.Api.Metrics;
 
 /// <summary>The text format, to the character.</summary>
+[NonParallelizable]
 public sealed class MetricTextTests
 {
     private readonly Meter meter = new("test of the text");

@@ -5,6 +5,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Api.Metrics;
 
 /// <summary>What Prometheus gets from a node.</summary>
+[NonParallelizable]
 public sealed class MetricsEndpointTests
 {
     private ApiHost host = null!;

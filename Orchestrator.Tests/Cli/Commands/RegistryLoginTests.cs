@@ -7,6 +7,7 @@ using Orchestrator.Primitives;
 namespace Orchestrator.Tests.Cli.Commands;
 
 /// <summary>login and logout, in docker's own file and in the programs that it names.</summary>
+[NonParallelizable]
 public sealed class RegistryLoginTests
 {
     private const string Path = "/etc/docker-of-ann/config.json";

@@ -12,6 +12,9 @@ public sealed class StorageCrashTests
 {
     private static readonly byte[] State = StorageBench.Bytes(70_000);
 
+    /// <summary>Disk operations between two crash points. Each seed starts at a different offset.</summary>
+    private static readonly int Stride = TestScale.Choose(sample: 23, all: 7, longRun: 1);
+
     private TemporaryDirectory _directory = null!;
 
     [SetUp]
@@ -25,7 +28,7 @@ public sealed class StorageCrashTests
     public void After_a_crash_at_any_operation_the_log_is_the_old_one_or_cut_or_the_new_one(
         int segmentBytes, int reserveBytes, int seed)
     {
-        for (var operations = 0; ; operations++)
+        for (var operations = seed % Stride; ; operations += Stride)
         {
             var options = StorageBench.Options(_directory.Child($"{operations}")) with
             {

@@ -3,7 +3,7 @@ namespace Orchestrator.Tests.Integration.Chaos;
 /// <summary>
 /// The faults for as long as one likes: <c>scripts/chaos.sh</c>, which says what the environment variables are.
 /// </summary>
-[Explicit("takes long"), NonParallelizable]
+[Explicit("needs scripts/chaos.sh"), Category("Long"), NonParallelizable]
 internal sealed class ChaosLongRun
 {
     /// <summary>The others strike for so much less time than the first.</summary>

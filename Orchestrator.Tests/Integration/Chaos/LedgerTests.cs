@@ -1,6 +1,7 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>The judges of the long runs notice what they are there for.</summary>
+[Category("Smoke")]
 internal sealed class LedgerTests
 {
     [Test]

@@ -8,20 +8,20 @@ namespace Orchestrator.Tests.Simulation.Cluster;
 /// </summary>
 public sealed class ClusterSimulationTests
 {
-    private const int SeedsInAnOrdinaryRun = 300;
+    private static readonly int Seeds = TestScale.Choose(sample: 15, all: 60, longRun: 300);
 
     [Test]
     public void No_seed_breaks_a_rule_and_every_cluster_comes_to_what_was_asked_for() =>
         Run(Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } seed
             ? [int.Parse(seed, CultureInfo.InvariantCulture)]
-            : Enumerable.Range(1, SeedsInAnOrdinaryRun));
+            : Enumerable.Range(1, Seeds));
 
     /// <summary>An agent that started what had been taken back, updates that hung, hosts that were asked for too much, and a disk that hung.</summary>
     [Test]
     public void Seeds_that_have_found_something_find_nothing_more() =>
         Run([2312, 4230, 5209, 7562, 8044, 9063, 10794, 12632, 13347, 14239]);
 
-    [Test, Explicit("twenty thousand clusters")]
+    [Test, Category("Long")]
     public void No_seed_of_many_breaks_a_rule([Range(1, 20)] int thousand) => Run(Enumerable.Range(thousand * 1000, 1000));
 
     private static void Run(IEnumerable<int> seeds)

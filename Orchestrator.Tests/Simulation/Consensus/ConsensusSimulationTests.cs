@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Simulation.Consensus;
 [TestFixture(5)]
 public sealed class ConsensusSimulationTests(int size)
 {
-    private const int SeedsInAnOrdinaryRun = 1000;
+    private static readonly int Seeds = TestScale.Choose(sample: 50, all: 300, longRun: 1000);
 
     [Test]
     public void No_seed_breaks_a_rule_and_every_group_recovers()
@@ -38,5 +38,5 @@ public sealed class ConsensusSimulationTests(int size)
 
     private static ImmutableArray<int> SeedsToRun() => Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } seed
         ? [int.Parse(seed, CultureInfo.InvariantCulture)]
-        : [.. Enumerable.Range(1, SeedsInAnOrdinaryRun)];
+        : [.. Enumerable.Range(1, Seeds)];
 }

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# Builds the released versions from the history into artifacts/released, for the upgrade tests.
+# All clones of a user share the builds, in ~/.cache/swarmnet/released.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
+
+[[ $(uname -m) == x86_64 ]] || { echo "no released version for $(uname -m): upgrades are not tested"; exit 0; }
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+for commit in 34b414c e38a8a5; do
+  if [[ ! -x $cache/$commit ]]; then
+    git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }
+    echo "building the released version $commit"
+    git archive --prefix "$commit/" $commit | tar x -C "$work"
+    # Neither compiled ahead of time nor trimmed: that would take longer than the tests that run it.
+    dotnet publish "$work/$commit/Orchestrator" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
+      -p:RunAnalyzers=false -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=false \
+      -p:PublishReadyToRunComposite=false
+    # The rename keeps a partial copy from other clones.
+    install -D "$work/$commit/out/swarmnet" "$cache/$commit.$$"
+    mv "$cache/$commit.$$" "$cache/$commit"
+  fi
+  install -D --compare "$cache/$commit" "artifacts/released/$commit/swarmnet"
+done
