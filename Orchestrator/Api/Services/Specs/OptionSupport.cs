@@ -1,4 +1,5 @@
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 
@@ -22,7 +23,7 @@ internal static class OptionSupport
             if (ability != AgentAbilities.None
                 && state.Nodes.Values.FirstOrDefault(node => Lacks(node, ability)) is { } older)
                 throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
-                    + "runs an older version of swarmnet; upgrade it");
+                    + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
         }
     }
 
