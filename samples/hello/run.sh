@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs three tasks of a small web server, asks each of them, and removes them again. See README.md.
+# Runs three tasks of a small web server, sends a request to each, and removes them. See README.md.
 set -euo pipefail
 swarmnet=${SWARMNET:-swarmnet}
 

@@ -5,7 +5,7 @@ rule_files:
 evaluation_interval: 15s
 
 tests:
-  - name: a node is lost, and one of the managers does not know it
+  - name: a node is down, and one manager has stale state
     interval: 15s
     input_series:
       - series: 'swarmnet_node_ready{instance="host1:9323", node="host3", node_id="abc", role="worker"}'
@@ -20,12 +20,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, node: host3, node_id: abc }
             exp_annotations:
-              summary: "The managers do not hear of node host3"
-              action: "Look at the host and its daemon; its tasks run elsewhere. swarmnet node ls"
+              summary: "The managers receive no heartbeats from node host3"
+              action: "Check the host and its daemon, and run swarmnet node ls"
       - eval_time: 75s
         alertname: SwarmNodeLost
 
-  - name: an election is no alarm, no leader for longer is one
+  - name: a short election does not alert, but a longer leaderless period does
     interval: 15s
     input_series:
       - series: 'swarm_manager_leader{instance="host1:9323"}'
@@ -40,10 +40,10 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: "No manager leads: tasks go on, but nothing is replaced or changed"
-              action: "Bring most managers back. swarmnet doctor tells on each of them which others it reaches"
+              summary: "The cluster has no leader: tasks keep running, but cannot be replaced or changed"
+              action: "Restore the quorum. Run swarmnet doctor on each manager to see which managers it can reach"
 
-  - name: a service is short of a task for five minutes
+  - name: a service is missing a task for five minutes
     interval: 1m
     input_series:
       - series: 'swarmnet_service_wanted_tasks{instance="host1:9323", service="web"}'
@@ -65,7 +65,7 @@ tests:
               summary: "Service web has fewer running tasks than it should"
               action: "swarmnet service ps web; swarmnet explain service web"
 
-  - name: a cluster of one manager is not warned for ever
+  - name: a single-manager cluster does not alert about spare managers
     interval: 1m
     input_series:
       - series: 'swarmnet_managers_spare{instance="host1:9323"}'

@@ -1,16 +1,16 @@
-# Every manager tells the same of the cluster, and one that is cut off tells what it knew: so the rules take the worst
-# word of all.
+# Every manager reports the cluster state, but a partitioned manager reports stale values. The rules therefore use the
+# worst value of all managers.
 groups:
   - name: swarmnet
     rules:
       - alert: SwarmNodeLost
-        # The managers have waited for the node already: see --down-after.
+        # No delay is needed: the managers have already waited for --down-after.
         expr: min by (node, node_id) (swarmnet_node_ready) == 0
         labels:
           severity: critical
         annotations:
-          summary: "The managers do not hear of node {{ $labels.node }}"
-          action: "Look at the host and its daemon; its tasks run elsewhere. swarmnet node ls"
+          summary: "The managers receive no heartbeats from node {{ $labels.node }}"
+          action: "Check the host and its daemon, and run swarmnet node ls"
 
       - alert: SwarmNoLeader
         expr: sum(swarm_manager_leader) == 0
@@ -18,8 +18,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "No manager leads: tasks go on, but nothing is replaced or changed"
-          action: "Bring most managers back. swarmnet doctor tells on each of them which others it reaches"
+          summary: "The cluster has no leader: tasks keep running, but cannot be replaced or changed"
+          action: "Restore the quorum. Run swarmnet doctor on each manager to see which managers it can reach"
 
       - alert: SwarmNoManagerToSpare
         expr: min(swarmnet_managers_spare) < 1 and count(swarm_node_manager == 1) > 1
@@ -27,7 +27,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The next lost manager stops every change of the cluster"
+          summary: "One more manager failure will cause a loss of quorum"
           action: "swarmnet node ls shows the managers that are not reachable"
 
       - alert: SwarmServiceShort
@@ -44,7 +44,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Tasks of {{ $labels.service }} fail again and again: {{ $value }} times in a row"
+          summary: "Tasks of {{ $labels.service }} have failed {{ $value }} times in a row"
           action: "swarmnet service logs {{ $labels.service }}"
 
       - alert: SwarmUpdatePaused
@@ -53,8 +53,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The update of {{ $labels.service }} is paused and waits for somebody"
-          action: "swarmnet service inspect --pretty {{ $labels.service }} says why"
+          summary: "The update of {{ $labels.service }} is paused"
+          action: "swarmnet service inspect --pretty {{ $labels.service }} shows the reason"
 
       - alert: SwarmTasksWait
         expr: max(swarmnet_unplaced_tasks) > 0
@@ -62,8 +62,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} tasks find no node"
-          action: "swarmnet service ps shows the reason of each"
+          summary: "{{ $value }} tasks cannot be placed on any node"
+          action: "swarmnet service ps shows the reason for each task"
 
       - alert: SwarmSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(swarmnet_raft_flush_seconds_bucket[5m]))) > 0.25
@@ -71,8 +71,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The disk of manager {{ $labels.instance }} takes long to write: changes wait for it"
-          action: "Give the data directory a disk of its own"
+          summary: "The disk of manager {{ $labels.instance }} is slow and delays cluster changes"
+          action: "Move the data directory to a dedicated disk"
 
       - alert: SwarmDaemonSilent
         expr: up{job="swarmnet"} == 0
@@ -80,5 +80,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus"
-          action: "Look at the daemon there: systemctl status swarmnet"
+          summary: "{{ $labels.instance }} does not respond to Prometheus"
+          action: "Check the daemon on that host: systemctl status swarmnet"

@@ -1,5 +1,4 @@
-# Prometheus asks every host of the cluster, managers and workers alike: each tells of its own tasks, and any manager of
-# the whole cluster.
+# Scrape all managers and workers. Each node reports its own tasks, and each manager also reports the cluster state.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

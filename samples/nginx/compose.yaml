@@ -9,7 +9,7 @@ services:
       replicas: 2
       update_config: { order: start-first }
 
-  # Stands for your application.
+  # A placeholder for your application.
   app:
     image: nginx:1.26
     hostname: "app-{{.Task.Slot}}"

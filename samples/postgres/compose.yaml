@@ -14,7 +14,7 @@ services:
       start_period: 2m
     stop_grace_period: 1m
 
-  # Stands for your application.
+  # A placeholder for your application.
   writer:
     image: postgres:17
     command: /writer.sh

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Creates or updates the service that a file describes, or removes it, with nothing but HTTP. See README.md.
+# Creates, updates or removes a service through the HTTP API. See README.md.
 #
 #   deploy.sh FILE.json          deploy.sh --remove NAME
 set -euo pipefail
 
-api() { # api METHOD PATH [curl arguments]: prints the answer; fails with status 1, and with 4 when there is no such thing
+api() { # api METHOD PATH [curl arguments]: prints the response; returns 4 for HTTP 404 and 1 for other errors
   local answer status
   answer=$(curl -sS --max-time 30 -w '\n%{http_code}' --unix-socket "${SWARMNET_SOCKET:-/run/swarmnet/swarmnet.sock}" \
     -X "$1" -H 'Content-Type: application/json' "http://localhost$2" "${@:3}")

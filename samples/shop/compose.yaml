@@ -1,4 +1,4 @@
-# The "images" are programs of the host, so no registry and no Docker are needed. With Docker name images here.
+# The "images" are programs on the host, so no registry or Docker is needed. On Docker nodes, use real images.
 services:
   web:
     image: swarmnet
@@ -15,7 +15,7 @@ services:
 
   worker:
     image: sh
-    # Containers have them at /run/secrets/api_key and /goods.
+    # In a container, these files are at /run/secrets/api_key and /goods.
     command:
       - -c
       - |
