@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
 using Orchestrator.Networking;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;

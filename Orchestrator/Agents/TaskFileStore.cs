@@ -1,7 +1,7 @@
 using System.Text;
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;

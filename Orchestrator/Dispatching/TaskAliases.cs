@@ -1,6 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Dispatching;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Tests.Cli.Rendering;
 

@@ -2,7 +2,7 @@ using FsCheck;
 using FsCheck.Fluent;
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Tests.Model.Templating;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Cli.Rendering;
 

@@ -1,65 +1,60 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Cli.Rendering;
 
 /// <summary>What a template can call.</summary>
 internal static class TemplateFunctions
 {
-    public static IReadOnlyList<string> Names { get; } =
+    private static readonly ImmutableArray<string> Names =
     [
         "json", "upper", "lower", "title", "join", "split", "len", "index", "eq", "ne", "not", "and", "or", "print",
-        "println",
-        "truncate",
+        "println", "truncate",
     ];
 
-    public static JsonNode? Call(CallExpression call, IReadOnlyList<JsonNode?> arguments)
+    /// <exception cref="TemplateException">the node calls an unknown function</exception>
+    public static void Check(TemplateNode node)
+    {
+        if (node is not CallNode { Function: var name } || Names.Contains(name))
+            return;
+        var hint = char.IsUpper(name[0]) ? $"did you mean .{name}?" : $"known are {string.Join(", ", Names)}";
+        throw new TemplateException($"unknown function \"{name}\": {hint}", node.Position);
+    }
+
+    public static JsonNode? Call(CallNode call, IReadOnlyList<JsonNode?> arguments)
     {
         JsonNode? Argument(int i) => i < arguments.Count
             ? arguments[i]
             : throw new TemplateException($"{call.Function} needs {i + 1} values or more", call.Position);
+        JsonNode? Last() => Argument(Math.Max(arguments.Count - 1, 0));
+        string Text(int i) => TemplateValues.ToText(Argument(i));
 
         return call.Function switch
         {
             "json" => JsonText.Compact(Argument(0)),
-            "upper" => TemplateValues.ToText(Argument(0)).ToUpperInvariant(),
-            "lower" => TemplateValues.ToText(Argument(0)).ToLowerInvariant(),
-            "title" => Title(TemplateValues.ToText(Argument(0))),
-            "join" => string.Join(
-                TemplateValues.ToText(Argument(1)), TemplateValues.Elements(Argument(0)).Select(TemplateValues.ToText)),
-            "split" => Split(TemplateValues.ToText(Argument(0)), TemplateValues.ToText(Argument(1))),
+            "upper" => Text(0).ToUpperInvariant(),
+            "lower" => Text(0).ToLowerInvariant(),
+            "title" => Title(Text(0)),
+            "join" => string.Join(Text(1), TemplateValues.Elements(Argument(0)).Select(TemplateValues.ToText)),
+            "split" => new JsonArray([.. Text(0).Split(Text(1)).Select(part => (JsonNode?)part)]),
             "len" => TemplateValues.Count(Argument(0)),
-            "index" => Index(Argument(0), arguments.Skip(1), call.Position),
-            "eq" => arguments.Skip(1).Any(other => TemplateValues.ToText(other) == TemplateValues.ToText(Argument(0))),
-            "ne" => TemplateValues.ToText(Argument(0)) != TemplateValues.ToText(Argument(1)),
+            "index" => arguments.Skip(1)
+                .Aggregate(Argument(0), (value, key) => Index(value, TemplateValues.ToText(key), call.Position)),
+            "eq" => arguments.Skip(1).Any(other => TemplateValues.ToText(other) == Text(0)),
+            "ne" => Text(0) != Text(1),
             "not" => !TemplateValues.IsTrue(Argument(0)),
-            "and" => arguments.FirstOrDefault(value => !TemplateValues.IsTrue(value), Argument(arguments.Count - 1)),
-            "or" => arguments.FirstOrDefault(TemplateValues.IsTrue, Argument(arguments.Count - 1)),
+            "and" => arguments.FirstOrDefault(value => !TemplateValues.IsTrue(value), Last()),
+            "or" => arguments.FirstOrDefault(TemplateValues.IsTrue, Last()),
             "print" => string.Concat(arguments.Select(TemplateValues.ToText)),
             "println" => string.Join(' ', arguments.Select(TemplateValues.ToText)) + "\n",
-            "truncate" =>
-                Truncate(TemplateValues.ToText(Argument(0)), TemplateValues.ToText(Argument(1)), call.Position),
-            _ => throw new TemplateException($"unknown function \"{call.Function}\"", call.Position),
+            "truncate" => Truncate(Text(0), Text(1), call.Position),
+            _ => throw new UnreachableException(),
         };
     }
 
     private static string Title(string text) => text.Length == 0 ? "" : char.ToUpperInvariant(text[0]) + text[1..];
-
-    private static JsonArray Split(string text, string separator)
-    {
-        var parts = new JsonArray();
-        foreach (var part in text.Split(separator))
-            parts.Add((JsonNode?)part);
-        return parts;
-    }
-
-    private static JsonNode? Index(JsonNode? value, IEnumerable<JsonNode?> keys, int position)
-    {
-        foreach (var key in keys)
-            value = Index(value, TemplateValues.ToText(key), position);
-        return value;
-    }
 
     private static JsonNode? Index(JsonNode? value, string key, int position) => value switch
     {

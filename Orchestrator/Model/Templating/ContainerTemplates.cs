@@ -1,4 +1,4 @@
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Model.Templating;
 
@@ -16,7 +16,7 @@ internal static class ContainerTemplates
         Mounts = [.. spec.Mounts.Select(mount => MapMount(mount, expand))],
     };
 
-    private static bool HasAction(string text) => text.Contains("{{", StringComparison.Ordinal);
+    public static bool HasAction(string text) => text.Contains("{{", StringComparison.Ordinal);
 
     private static string MapEnv(string entry, Func<string, string> expand)
     {

@@ -1,4 +1,4 @@
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Templates;
 
 namespace Orchestrator.Model.Templating;
 
@@ -44,17 +44,18 @@ public static class TemplateExpander
     }
 
     /// <exception cref="TemplateException">the template is wrong, or names a label that the service lacks</exception>
-    public static string Expand(string text, TemplateContext context) => Fill(Parse(text), context);
+    public static string Expand(string text, TemplateContext context) => Fill(text, context, isFile: false);
 
     /// <summary>
     /// Fills in a secret or config. There, templates may also ask for <c>env "NAME"</c>, and for other files of the
     /// task by their targets: <c>secret "target"</c>, <c>config "target"</c>.
     /// </summary>
     /// <exception cref="TemplateException">the template is wrong, or names what the service lacks</exception>
-    public static string ExpandFile(string text, TemplateContext context) => Fill(Parse(text, isFile: true), context);
+    public static string ExpandFile(string text, TemplateContext context) => Fill(text, context, isFile: true);
 
-    private static string Fill(ImmutableArray<TemplateNode> nodes, TemplateContext context) =>
-        nodes is [Literal only] ? only.Value : string.Concat(nodes.Select(node => node.Text(context)));
+    private static string Fill(string text, TemplateContext context, bool isFile) => ContainerTemplates.HasAction(text)
+        ? new TemplateEvaluator<object>(new TaskTemplateData(context)).Render(Parse(text, isFile))
+        : text;
 
     /// <summary>
     /// Fills in the values of the environment, the hostname, and of each mount source, target, volume labels and
@@ -75,7 +76,7 @@ public static class TemplateExpander
         var found = false;
         ContainerTemplates.Map(spec, text =>
         {
-            found = found || (text.Contains("{{", StringComparison.Ordinal) && HasConditions(text));
+            found = found || (ContainerTemplates.HasAction(text) && HasConditions(text));
             return text;
         });
         return found;
@@ -85,7 +86,8 @@ public static class TemplateExpander
     {
         try
         {
-            return TemplateLexer.Split(text, isExact: true).OfType<TemplateAction>().SelectMany(action => action.Tokens)
+            return TemplateLexer.Split(text, isPortable: true).OfType<TemplateAction>()
+                .SelectMany(action => action.Tokens)
                 .Any(token => token.Kind == TemplateTokenKind.Name && token.Text is not ("index" or "join"));
         }
         catch (TemplateException)
@@ -95,5 +97,5 @@ public static class TemplateExpander
     }
 
     private static ImmutableArray<TemplateNode> Parse(string text, bool isFile = false) =>
-        new TemplateReader(TemplateLexer.Split(text, isExact: true), isFile).Read();
+        TemplateParser.Parse(text, isPortable: true, node => TaskTemplateData.Check(node, isFile));
 }

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Orchestrator.Primitives;
+namespace Orchestrator.Primitives.Templates;
 
 public enum TemplateTokenKind
 {
@@ -40,7 +40,7 @@ public sealed record TemplateAction(ImmutableArray<TemplateToken> Tokens, int Po
 
 /// <summary>
 /// How Go's text/template is written: cuts a template into plain text and actions, and an action into words; comments
-/// go, and so does white space beside a trim marker. What the words mean, their readers say.
+/// go, and so does white space beside a trim marker. <see cref="TemplateParser"/> interprets the words.
 /// </summary>
 public sealed class TemplateLexer
 {
@@ -49,16 +49,16 @@ public sealed class TemplateLexer
     private const string TrimmingClose = "-}}";
 
     private readonly string _text;
-    private readonly bool _isExact;
+    private readonly bool _isPortable;
     private int _at;
 
-    private TemplateLexer(string text, bool isExact) => (_text, _isExact) = (text, isExact);
+    private TemplateLexer(string text, bool isPortable) => (_text, _isPortable) = (text, isPortable);
 
-    /// <param name="isExact">only what every version of swarmnet reads, as for templates that travel to other hosts.
-    /// Else quoted texts may have line ends and escapes that mean nothing, and a comment ends with its action</param>
+    /// <param name="isPortable">accept only what released nodes accept. Otherwise a quoted string may contain line
+    /// breaks and unknown escapes, and a comment ends with its action</param>
     /// <exception cref="TemplateException">the template cannot be understood</exception>
-    public static ImmutableArray<TemplatePiece> Split(string text, bool isExact) =>
-        new TemplateLexer(text, isExact).Split();
+    public static ImmutableArray<TemplatePiece> Split(string text, bool isPortable) =>
+        new TemplateLexer(text, isPortable).Split();
 
     private ImmutableArray<TemplatePiece> Split()
     {
@@ -91,7 +91,7 @@ public sealed class TemplateLexer
     private bool SkipComment(int open)
     {
         var end = _text.IndexOf("/*", _at, StringComparison.Ordinal) + 2;
-        if (_isExact)
+        if (_isPortable)
         {
             end = _text.IndexOf("*/", end, StringComparison.Ordinal) + 2;
             if (end < 2)
@@ -101,7 +101,7 @@ public sealed class TemplateLexer
         if (close < 0)
             throw new TemplateException("the action is not closed: }} is missing", open);
         var rest = _text[end..close];
-        if (_isExact && rest is not ("" or " -"))
+        if (_isPortable && rest is not ("" or " -"))
             throw new TemplateException("a comment must fill its action: }} must follow */", end);
         _at = close + Close.Length;
         return rest.EndsWith(" -", StringComparison.Ordinal);
@@ -187,7 +187,7 @@ public sealed class TemplateLexer
     {
         var begin = _at++;
         var value = new StringBuilder();
-        while (_at < _text.Length && _text[_at] != '"' && !(_isExact && _text[_at] == '\n'))
+        while (_at < _text.Length && _text[_at] != '"' && !(_isPortable && _text[_at] == '\n'))
             value.Append(_text[_at] == '\\' ? ReadEscape() : _text[_at++]);
         if (_at == _text.Length || _text[_at] != '"')
             throw new TemplateException("the quoted text is not closed: \" is missing", begin);
@@ -204,7 +204,7 @@ public sealed class TemplateLexer
             't' => '\t',
             'r' => '\r',
             '"' or '\\' => escaped,
-            not '\0' when !_isExact => escaped,
+            not '\0' when !_isPortable => escaped,
             _ => throw new TemplateException($"\\{escaped} is not an escape: \\n, \\t, \\r, \\\" and \\\\ are", _at),
         };
         _at += 2;
