@@ -77,7 +77,7 @@ run_unit() { DOTNET_gcServer=0 run unit $(($(nproc) + 1)); }
 
 install_prerequisites() {
   local packages=(docker.io iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
-    prometheus chromium wireguard-go zsh fish shellcheck pyflakes3 mypy)
+    prometheus chromium wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap)
   scripts/need-packages.sh "${packages[@]}" || return

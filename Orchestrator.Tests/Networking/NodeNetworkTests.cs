@@ -562,8 +562,8 @@ public sealed class NodeNetworkTests
     public async Task Traffic_is_encrypted_between_two_hosts_that_can_and_in_the_open_to_others()
     {
         const string program = "/usr/bin/wireguard-go";
-        if (!File.Exists(program))
-            Assert.Ignore("needs wireguard-go");
+        if (!File.Exists(program) || Integration.Programs.Find("wg") is null)
+            Assert.Ignore("needs wireguard-go and wireguard-tools");
         await using var lab = await RouterLab.CreateAsync(hosts: 3);
         lab.AddNetwork(1, RouterLab.Network);
         lab.AddService("web", RouterLab.Network, Web);
