@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Orchestrator.Api.Common;
 using Orchestrator.Api.Networks;
 using Orchestrator.Api.Services;
 using Orchestrator.Model;

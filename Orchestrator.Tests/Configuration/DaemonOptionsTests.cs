@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Orchestrator.Configuration;
-using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 
 namespace Orchestrator.Tests.Configuration;

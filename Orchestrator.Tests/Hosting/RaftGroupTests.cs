@@ -1,6 +1,5 @@
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
-using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 using Orchestrator.Roles;
 using Orchestrator.Store;

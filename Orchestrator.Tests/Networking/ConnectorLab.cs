@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Orchestrator.Networking.Linux;
-using Orchestrator.Networking.Routing;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Networking;

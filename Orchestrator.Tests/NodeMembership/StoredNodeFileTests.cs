@@ -1,5 +1,4 @@
 using Orchestrator.Configuration;
-using Orchestrator.Infrastructure;
 using Orchestrator.NodeMembership;
 
 namespace Orchestrator.Tests.NodeMembership;

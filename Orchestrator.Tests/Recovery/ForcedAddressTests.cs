@@ -5,7 +5,6 @@ using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
-using Orchestrator.NodeMembership;
 using Orchestrator.Recovery;
 using Orchestrator.Roles;
 using StoredNode = Orchestrator.Configuration.StoredNode;

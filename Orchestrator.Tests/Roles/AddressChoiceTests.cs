@@ -1,5 +1,4 @@
 using System.Net;
-using Orchestrator.Infrastructure;
 using Orchestrator.Roles;
 
 namespace Orchestrator.Tests.Roles;

@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Configuration;
-using Orchestrator.Infrastructure;
 using Orchestrator.NodeMembership;
 using Orchestrator.Roles;
 

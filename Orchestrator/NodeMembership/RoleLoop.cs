@@ -3,7 +3,6 @@ using Orchestrator.Configuration;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
-using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Roles;
 using Orchestrator.Security;

@@ -1,7 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Security;

@@ -1,6 +1,5 @@
 using Orchestrator.Networking.Dns;
 using Orchestrator.Networking.DockerPlugin;
-using Orchestrator.Networking.Routing;
 
 namespace Orchestrator.Networking.HelperProcess;
 
