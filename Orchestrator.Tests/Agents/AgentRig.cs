@@ -50,7 +50,7 @@ internal sealed class AgentRig : IAsyncDisposable
     /// <summary>The renewed identities.</summary>
     public System.Collections.Concurrent.ConcurrentBag<NodeIdentity> Saved { get; } = [];
 
-    public int MaxLogStreams { get; init; } = 64;
+    public int MaxStreams { get; init; } = 64;
 
     /// <summary>Given to the daemon; set before the start.</summary>
     public ImmutableSortedDictionary<string, string> EngineLabels { get; set; } = StringMap.Empty;
@@ -69,7 +69,7 @@ internal sealed class AgentRig : IAsyncDisposable
             DataDirectory = _directory.Path,
             Hostname = "alpha",
             Managers = [.. managers],
-            MaxLogStreams = MaxLogStreams,
+            MaxStreams = MaxStreams,
             EngineLabels = EngineLabels,
             Reserved = new NodeResources { MemoryBytes = 1 << 20 },
             GenericResources = [new GenericResource { Kind = "gpu", Unit = "one" }],

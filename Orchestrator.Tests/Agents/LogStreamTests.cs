@@ -19,7 +19,7 @@ internal sealed class LogStreamTests
     [SetUp]
     public async Task SetUp()
     {
-        _rig = new AgentRig { MaxLogStreams = MostStreams };
+        _rig = new AgentRig { MaxStreams = MostStreams };
         _manager = await _rig.AddManagerAsync();
         _rig.Start(_manager.Address);
         _session = await _manager.SessionAsync();

@@ -93,7 +93,7 @@ internal sealed class ApiHost : IAsyncDisposable
                 Change.Update(State.Cluster! with { LastNetwork = 1 }));
             await Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, CancellationToken.None);
         }
-        Context.Manager = new ManagerContext(Store, Proposer, Group, Logs, TimeProvider.System, IdSource.Secure);
+        Context.Manager = new ManagerContext(Store, Proposer, Group, Logs, TimeProvider.System, IdSource.Secure) { Stats = null! };
         return this;
     }
 

@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Dispatching;
+using Orchestrator.Dispatching.Streams;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
@@ -65,6 +66,8 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
 
     /// <summary>What the endpoints are told; null = this manager does not lead.</summary>
     public Dispatcher? Leading { get; set; }
+
+    public StreamBroker? Streams { get; set; }
 
     public Cluster Cluster => State.Cluster!;
 
@@ -203,6 +206,7 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
         ClusterCall.UsePipeline(built);
         DispatchingEndpoints.Map(built, Store, () => Leading, () => LeaderAddress);
         LeaderEndpoint.Map(built, (term, ct) => NextLeader(term, ct));
+        StreamEndpoint.Map(built, () => Streams);
         return built;
     }
 }

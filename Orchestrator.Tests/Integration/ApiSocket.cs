@@ -72,5 +72,8 @@ internal sealed class ApiSocket(string path) : IDisposable
     public async Task<string> CreateAsync(JsonNode service) =>
         (string)(await PostAsync("/services/create", service)).Succeeded()["ID"]!;
 
+    /// <summary>The body of a response that does not end by itself.</summary>
+    public Task<Stream> FollowAsync(string url) => _client.GetStreamAsync(new Uri(url, UriKind.Relative));
+
     public void Dispose() => _client.Dispose();
 }

@@ -155,6 +155,26 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    public async Task A_followed_log_and_statistics_survive_the_loss_of_the_leader()
+    {
+        var leader = await LeaderAsync(_managers[0]);
+        var (reader, host) = (_managers.First(manager => manager != leader), _managers.Last(manager => manager != leader));
+        var input = Path.Combine(_settings.FullName, "input");
+        await File.WriteAllTextAsync(input, "before\n");
+        (await reader.SwarmnetAsync("service", "create", "--name", "tail", "--constraint", $"node.hostname=={host.Hostname}",
+            "--update-monitor", "1ms", "tail", "-f", input)).Succeeded();
+        using var log = new StreamReader(await reader.Api.FollowAsync("/services/tail/logs?stdout=1&stderr=1&follow=1"));
+        Assert.That(await log.ReadLineAsync().WaitAsync(Eventually.Patience), Does.EndWith("before"));
+
+        await leader.Kill9Async();
+        await Eventually.Get("statistics under the next leader", () => reader.Api.ReadAsync("/swarmnet/v1/usage"),
+            usage => (long?)usage["Tasks"]![0]!["Use"]?["MemoryBytes"] > 0);
+        await File.AppendAllTextAsync(input, "after\n");
+
+        Assert.That(await log.ReadLineAsync().WaitAsync(Eventually.Patience), Does.EndWith("after"));
+    }
+
+    [Test]
     public async Task A_manager_that_leaves_is_no_member_any_more()
     {
         Assert.That((await _managers[2].SwarmnetAsync("leave")).ExitCode, Is.Not.Zero);

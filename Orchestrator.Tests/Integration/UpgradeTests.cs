@@ -58,6 +58,7 @@ internal sealed class UpgradeTests(string release)
                     await StepBackAsync(host, chance);
                 await RefuseNewFeatureAsync(host);
                 Assert.That(await RunningAsync(), Is.EquivalentTo(before.Select(task => task.Pid)), "tasks notice nothing");
+                await ReadLogsOnEveryManagerAsync();
             }
             await HasNewFeatureAsync();
             await history.ProgressAsync(20, "all are upgraded");
@@ -81,6 +82,9 @@ internal sealed class UpgradeTests(string release)
         await manager.Api.CreateAsync(ServiceSpecs.Web("web", 4));
         var running = await manager.Api.WaitRunningAsync("web", 4);
         Assert.That(running.Select(task => task.NodeId).Distinct().Count(), Is.EqualTo(2));
+        var measured = release == ReleasedVersion.First ? 2 : 4; // the first release reports no statistics
+        await Eventually.Get($"statistics of {measured} tasks", () => manager.Api.ReadAsync("/swarmnet/v1/usage"),
+            usage => usage["Tasks"]!.AsArray().Count(task => (long?)task!["Use"]?["MemoryBytes"] > 0) == measured);
     }
 
     private static string NameOf(DaemonProcess host) => host.Hostname;
@@ -90,6 +94,14 @@ internal sealed class UpgradeTests(string release)
     private bool IsLastOld(DaemonProcess host) => Old() is [var last] && last == host;
 
     private async Task<int[]> RunningAsync() => [.. (await _managers[0].Api.WaitRunningAsync("web", 4)).Select(task => task.Pid)];
+
+    private async Task ReadLogsOnEveryManagerAsync()
+    {
+        foreach (var manager in _managers)
+            await Eventually.Get($"one line of each task at {NameOf(manager)}",
+                () => manager.Api.GetAsync("/services/web/logs?stdout=1&stderr=1"),
+                answer => answer.Body.Split("listening").Length == 5);
+    }
 
     private async Task StartAsync(int managers, int workers)
     {

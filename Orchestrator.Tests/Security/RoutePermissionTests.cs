@@ -26,6 +26,7 @@ namespace Orchestrator.Tests.Security;
 public sealed class RoutePermissionTests
 {
     private const int Authorized = 299;
+    private const string ConnectStandIn = "X-CONNECT";
     private const string Undeclared = "/undeclared";
 
     private readonly HostContext _context = new(new DaemonOptions { SocketPath = "/none" }, TimeProvider.System, NullLoggerFactory.Instance);
@@ -89,8 +90,10 @@ public sealed class RoutePermissionTests
         using var worker = pki.Worker();
         using var manager = pki.Manager();
         await using var app = Create(new ClusterAuthenticator());
-        app.Use(next => http => // stands in for the TLS handshake
+        app.Use(next => http => // stands in for the TLS handshake and HTTP/2
         {
+            if (http.Request.Method == ConnectStandIn)
+                http.Request.Method = HttpMethods.Connect;
             if (http.Request.Headers.TryGetValue("Node", out var role))
                 http.Connection.ClientCertificate = (role == "worker" ? worker : manager).Certificate;
             return next(http);
@@ -132,7 +135,8 @@ public sealed class RoutePermissionTests
     private static async Task<string> SendAsync(HttpClient client, string method, string pattern, Credential credential)
     {
         var path = Regex.Replace(pattern, "{.*?}", match => match.Value == "{secret}" ? credential.Value : "x");
-        using var request = new HttpRequestMessage(new HttpMethod(method), path);
+        // HTTP/1.1 has no CONNECT with a path.
+        using var request = new HttpRequestMessage(new HttpMethod(method == "CONNECT" ? ConnectStandIn : method), path);
         if (credential.Header is not null)
             request.Headers.Add(credential.Header, credential.Value);
         using var response = await client.SendAsync(request);

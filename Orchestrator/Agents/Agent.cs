@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Agents.Guests;
 using Orchestrator.Agents.Joining;
 using Orchestrator.Agents.Sessions;
+using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 
@@ -32,6 +33,7 @@ public sealed partial class Agent : IDisposable
     private readonly GuestLoops _guests;
     private readonly VolumeAgent _volumes;
     private readonly TaskMeter _meter;
+    private readonly StreamServer _streams;
     private readonly ILogger _log;
 
     public Agent(AgentContext context)
@@ -53,6 +55,7 @@ public sealed partial class Agent : IDisposable
         });
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
+        _streams = new StreamServer(context, new StreamHandlers(context, runners).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
         _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
         _roster = new ManagerRoster(context.Options.Managers, context.Options.HeardManagers);
@@ -73,6 +76,7 @@ public sealed partial class Agent : IDisposable
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
         {
             Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
+            Streams = _streams,
         };
         _sessions = new SessionLoop(context, session, runners);
         _renewal = new CertificateRenewal(context, _roster, Renewed);
@@ -106,7 +110,7 @@ public sealed partial class Agent : IDisposable
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
             .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
-            _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token),
+            _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
         ct.ThrowIfCancellationRequested();

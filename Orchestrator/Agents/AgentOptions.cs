@@ -41,8 +41,8 @@ public sealed record AgentOptions
     /// <summary>Runtime calls of one kind at once.</summary>
     public int Parallelism { get; init; } = 16;
 
-    /// <summary>Log streams at once.</summary>
-    public int MaxLogStreams { get; init; } = 64;
+    /// <summary>Concurrent streams to managers.</summary>
+    public int MaxStreams { get; init; } = 64;
 
     /// <summary>How often everything is looked at, in case a hint was lost.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Logs;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 
@@ -6,4 +7,7 @@ namespace Orchestrator.Api;
 
 /// <summary>What only an active manager has.</summary>
 public sealed record ManagerContext(
-    StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids);
+    StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids)
+{
+    public required ITaskStats Stats { get; init; }
+}

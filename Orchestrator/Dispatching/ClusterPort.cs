@@ -19,6 +19,8 @@ public static partial class ClusterPort
         limits.MaxStreamsPerConnection = StreamsPerNode; // one session, and each reading of logs
         limits.KeepAlivePingDelay = TimeSpan.FromSeconds(10);
         limits.KeepAlivePingTimeout = TimeSpan.FromSeconds(10);
+        // A node stream may be stalled by its reader indefinitely, and HTTP/2 has no such setting for one request.
+        listen.KestrelServerOptions.Limits.MinResponseDataRate = null;
         listen.Protocols = HttpProtocols.Http2;
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {

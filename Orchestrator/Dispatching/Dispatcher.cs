@@ -95,6 +95,18 @@ public sealed class Dispatcher
         }
     }
 
+    /// <summary>Queues a stream invitation on the node's session, without waiting for one.</summary>
+    internal InviteOutcome Invite(NodeId node, StreamInvitation invitation)
+    {
+        if (_shared.Sessions.Find(node) is not { HasBegun: true, Hello: { } hello } session)
+            return _context.Store.Current.Node(node) is { IsDown: false }
+                ? InviteOutcome.NoSession
+                : InviteOutcome.NodeDown;
+        return !hello.SupportsStreams ? InviteOutcome.Unsupported
+            : session.TrySend(invitation) ? InviteOutcome.Sent
+            : InviteOutcome.NoSession;
+    }
+
     internal async Task LeaveAsync(NodeId node, CancellationToken ct)
     {
         if (_shared.Sessions.Find(node) is { } session)

@@ -38,6 +38,7 @@ public static class DispatchingEndpoints
         Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
         Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
         Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
+        Post(ClusterPaths.Invite, InviteAsync).Requires(Verb.Create, "stream-invitation");
 
         IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
             routes.MapPost(
@@ -139,6 +140,14 @@ public static class DispatchingEndpoints
         await foreach (var line in dispatcher.Logs.ReadAsync(tasks, request.Options, ct))
             await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, line, ct);
         await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, new LogEnd(), ct);
+    }
+
+    private static async Task InviteAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        var request = await ReadAsync<InviteRequest>(context, MaxBodyBytes, ct);
+        var outcome = dispatcher.Invite(request.NodeId, request.Invitation);
+        await WriteAsync(context, new InviteResponse { Outcome = outcome }, ct);
     }
 
     private static string AddressOf(HttpContext context)

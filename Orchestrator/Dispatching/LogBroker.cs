@@ -1,30 +1,21 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
-using System.Text;
-using System.Threading.Channels;
 using Orchestrator.Model;
-using Orchestrator.Primitives;
-using Orchestrator.Serialization;
 
 namespace Orchestrator.Dispatching;
 
-/// <summary>Reads logs of tasks wherever they run: asks the agents, and merges the streams that they open.</summary>
+/// <summary>
+/// Reads logs through the agents' sessions at the leader. Only agents and managers that predate node streams need it.
+/// </summary>
 public sealed class LogBroker
 {
-    private const string NotThere = "its node is not available";
+    private const string Unavailable = "its node is not available";
 
-    /// <summary>Lines of each node on their way to a slow reader; then its agent waits.</summary>
-    private const int LinesAhead = 64;
+    /// <summary>After an election, nodes need time to connect to the new leader.</summary>
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>For the lines of one node that others wait for, since they may be older.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>A node that is followed, and says nothing now, may do so for ever.</summary>
-    private static readonly TimeSpan FollowPatience = TimeSpan.FromMilliseconds(500);
-
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
-
-    private readonly ConcurrentDictionary<string, OpenPart> _parts = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, PendingLog> _pending = new(StringComparer.Ordinal);
     private readonly DispatchingContext _context;
     private readonly SessionTable _sessions;
 
@@ -34,152 +25,80 @@ public sealed class LogBroker
         _sessions = sessions;
     }
 
-    /// <summary>Streams that agents may open now.</summary>
-    internal int OpenParts => _parts.Count;
+    /// <summary>Requests that have not ended.</summary>
+    internal int OpenParts => _pending.Count;
 
     /// <summary>
-    /// The lines of the tasks in the order of time; while they are followed, new ones as they come. What is missing is
-    /// said by a line of <see cref="LogStream.System"/>. Ends when every node has sent everything; leaving early tells
-    /// the agents to stop.
+    /// The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Leaving early cancels
+    /// the agents' requests.
     /// </summary>
     /// <param name="tasks">the tasks by the node they run on</param>
-    public async IAsyncEnumerable<LogLine> ReadAsync(
-        ILookup<NodeId, TaskId> tasks, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
-    {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        LogPart[] parts =
-        [
-            .. tasks.Select(node => new LogPart(node.Key, [.. node], Channel.CreateBounded<LogLine>(LinesAhead))),
-        ];
-        var reading = Task.WhenAll(
-            parts.Select(part => part.Lines.Writer.EndWithAsync(ReadPartAsync(part, options, life.Token))));
-        var (follow, time) = (options.Follow, _context.Time);
-        var merge = new TimeMerge<LogLine>(
-            line => line.Timestamp, follow ? FollowPatience : Patience, follow ? _context.Now : null, time);
-        try
-        {
-            await foreach (var line in merge.ReadAsync([.. parts.Select(part => part.Lines.Reader)], ct))
-                yield return line;
-        }
-        finally
-        {
-            await life.CancelAsync();
-            await reading;
-        }
-    }
+    public IAsyncEnumerable<LogLine> ReadAsync(
+        ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
+        LogMerge.ReadAsync(tasks, options.Follow, (log, life) => ReadNodeAsync(log, options, life), _context.Time, ct);
 
-    /// <summary>Serves the stream that an agent opens for a request.</summary>
-    /// <returns>false when there is no such request of this node (any more)</returns>
-    /// <exception cref="InvalidDataException">the stream is malformed</exception>
+    /// <summary>Serves the upload that an agent opens for a request. Only one upload is accepted.</summary>
+    /// <returns>false when this node has no such request</returns>
+    /// <exception cref="InvalidDataException">the upload is malformed</exception>
     internal async Task<bool> TryReceiveAsync(string requestId, NodeId node, Stream input, CancellationToken ct)
     {
-        if (!_parts.TryGetValue(requestId, out var open) || open.Part.Node != node)
+        if (!_pending.TryGetValue(requestId, out var pending) || pending.Log.Node != node
+            || !pending.Opened.TrySetResult())
             return false;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, open.Life);
-        return await open.Part.TryReceiveAsync(input, either.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, pending.Life);
+        var isComplete = false;
+        try
+        {
+            isComplete = await pending.Log.ReceiveAsync(input, either.Token);
+            return true;
+        }
+        finally
+        {
+            pending.Done.SetResult(isComplete);
+        }
     }
 
-    private async Task ReadPartAsync(LogPart part, LogOptions options, CancellationToken life)
+    private async Task<string> ReadNodeAsync(NodeLog log, LogOptions options, CancellationToken life)
     {
         var id = _context.Ids.Next();
-        _parts[id] = new OpenPart(part, life);
+        var pending = _pending[id] = new PendingLog(log, life);
+        var missing = NodeLog.Truncated;
         try
         {
-            var missing = await AskAsync(id, part, options, life);
+            return missing = await RequestAsync(id, pending, options);
+        }
+        finally
+        {
+            _pending.TryRemove(id, out _);
             if (missing.Length > 0)
-                await part.Lines.Writer.WriteAsync(LogNotice.Of(part.Tasks[0], missing, _context.Now), life);
-        }
-        finally
-        {
-            _parts.TryRemove(id, out _);
-            if (!part.IsComplete)
-                _sessions.Find(part.Node)?.TrySend(new LogCancel { RequestId = id });
+                _sessions.Find(log.Node)?.TrySend(new LogCancel { RequestId = id });
         }
     }
 
-    /// <returns>what went wrong; empty when the agent has sent everything</returns>
-    private async Task<string> AskAsync(string id, LogPart part, LogOptions options, CancellationToken life)
+    /// <returns>why the log is incomplete; empty when it is complete</returns>
+    private async Task<string> RequestAsync(string id, PendingLog pending, LogOptions options)
     {
-        // Where this manager has just begun to lead, nodes still have to find it.
-        var mayCome = _context.Store.Current.Node(part.Node) is { IsDown: false };
-        var session = await _sessions.FindAsync(part.Node, mayCome ? Patience : TimeSpan.Zero, life);
-        var request = new LogRequest { RequestId = id, Tasks = part.Tasks, Options = options };
+        var (log, life) = pending;
+        var mayConnect = _context.Store.Current.Node(log.Node) is { IsDown: false };
+        var session = await _sessions.FindAsync(log.Node, mayConnect ? SessionTimeout : TimeSpan.Zero, life);
+        var request = new LogRequest { RequestId = id, Tasks = log.Tasks, Options = options };
         if (session is null || !session.TrySend(request))
-            return NotThere;
-        using var answered = CancellationTokenSource.CreateLinkedTokenSource(life);
+            return Unavailable;
+        using var timer = CancellationTokenSource.CreateLinkedTokenSource(life);
         var first = await Task.WhenAny(
-            part.Opened, session.Closed, Task.Delay(AnswerTimeout, _context.Time, answered.Token));
-        await answered.CancelAsync();
+            pending.Opened.Task, session.Closed, Task.Delay(ResponseTimeout, _context.Time, timer.Token));
+        await timer.CancelAsync();
         life.ThrowIfCancellationRequested();
-        if (part.TryGiveUp())
-            return first == session.Closed ? NotThere : "its node does not answer";
-        return await part.Done.WaitAsync(life) ? "" : "the log from its node has broken off";
+        if (pending.Opened.TrySetCanceled(CancellationToken.None))
+            return first == session.Closed ? Unavailable : "its node does not answer";
+        return await pending.Done.Task.WaitAsync(life) ? "" : NodeLog.Truncated;
     }
 
-    private readonly record struct OpenPart(LogPart Part, CancellationToken Life);
-}
-
-/// <summary>The share of one node in a reading of logs: one stream that its agent opens.</summary>
-/// <param name="tasks">the agent may send lines of these only</param>
-internal sealed class LogPart(NodeId node, ImmutableArray<TaskId> tasks, Channel<LogLine> lines)
-{
-    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<bool> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly HashSet<TaskId> _allowed = [.. tasks];
-
-    public NodeId Node { get; } = node;
-
-    public ImmutableArray<TaskId> Tasks { get; } = tasks;
-
-    /// <summary>What the agent has sent, and nobody has read yet.</summary>
-    public Channel<LogLine> Lines => lines;
-
-    public Task Opened => _opened.Task;
-
-    /// <summary>Ends with the stream: true when the agent has sent everything, false when it broke off.</summary>
-    public Task<bool> Done => _done.Task;
-
-    public bool IsComplete { get; private set; }
-
-    /// <summary>The agent may not open its stream any more.</summary>
-    /// <returns>false when it has</returns>
-    public bool TryGiveUp() => _opened.TrySetCanceled();
-
-    /// <summary>Takes the agent's stream; waits with it when the reader is slow. Only one stream is taken.</summary>
-    /// <exception cref="InvalidDataException">a malformed frame, or a line of another task</exception>
-    public async Task<bool> TryReceiveAsync(Stream input, CancellationToken ct)
+    private sealed record PendingLog(NodeLog Log, CancellationToken Life)
     {
-        if (!_opened.TrySetResult())
-            return false;
-        try
-        {
-            while (await FrameStream.ReadFrameAsync<LogMessage>(input, FrameLimits.Log, ct) is { } message)
-            {
-                if (message is LogLine line)
-                    await TakeAsync(line, ct);
-                IsComplete = message is LogEnd;
-            }
-        }
-        finally
-        {
-            _done.TrySetResult(IsComplete);
-        }
-        return true;
+        public TaskCompletionSource Opened { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>Whether the upload was complete.</summary>
+        public TaskCompletionSource<bool> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
-
-    private ValueTask TakeAsync(LogLine line, CancellationToken ct) => _allowed.Contains(line.TaskId)
-        ? lines.Writer.WriteAsync(line, ct)
-        : throw new InvalidDataException($"the agent sent a log line of task {line.TaskId} unasked");
-}
-
-/// <summary>Says in a log itself that some of it is missing.</summary>
-internal static class LogNotice
-{
-    public static LogLine Of(TaskId task, string text, DateTimeOffset now) => new()
-    {
-        TaskId = task,
-        Stream = LogStream.System,
-        Timestamp = now,
-        Text = Encoding.UTF8.GetBytes(text + "\n"),
-    };
 }

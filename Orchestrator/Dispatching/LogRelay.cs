@@ -6,7 +6,7 @@ using Orchestrator.Serialization;
 
 namespace Orchestrator.Dispatching;
 
-/// <summary>Reads logs through the manager that leads, for one that does not.</summary>
+/// <summary>Lets a follower read logs through the leader's <see cref="LogBroker"/>.</summary>
 /// <param name="identity">a manager's</param>
 /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
 public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<string> leaderAddress)
@@ -33,7 +33,7 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
             missing = call.Missing;
         }
         if (missing.Length > 0)
-            yield return LogNotice.Of(tasks.First().First(), missing, time.GetUtcNow());
+            yield return LogMerge.Notice(tasks.First().First(), missing, time.GetUtcNow());
     }
 }
 

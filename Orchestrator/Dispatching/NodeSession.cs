@@ -15,12 +15,20 @@ internal sealed class NodeSession(NodeId node, long since)
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
     private volatile bool _hasBegun;
+    private volatile AgentHello? _hello;
 
     public NodeId Node { get; } = node;
 
     public long Since { get; } = since;
 
     public SessionNetworks Networks { get; } = new();
+
+    /// <summary>Null until the agent has sent it.</summary>
+    public AgentHello? Hello
+    {
+        get => _hello;
+        set => _hello = value;
+    }
 
     /// <inheritdoc cref="SessionTable.Begin"/>
     public bool HasBegun

@@ -32,6 +32,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     {
         if (!IsDescribed)
             _files = new SessionFiles(hello.Files);
+        session.Hello = hello;
         Describe(hello.Description);
     }
 

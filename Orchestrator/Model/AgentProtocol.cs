@@ -18,6 +18,9 @@ public sealed record AgentHello : AgentMessage
 
     /// <summary>Secrets and configs that it has from an earlier session: they need not be sent again.</summary>
     [Key(1)] public ImmutableArray<FileId> Files { get; init; } = [];
+
+    /// <summary>The agent can read a <see cref="StreamInvitation"/>.</summary>
+    [Key(2)] public bool SupportsStreams { get; init; }
 }
 
 /// <summary>Sent once in each period that <see cref="SessionSettings"/> names.</summary>
@@ -59,6 +62,7 @@ public sealed record AgentDescription : AgentMessage
 [Union(6, typeof(NetworkSet))]
 [Union(7, typeof(TaskFileSet))]
 [Union(8, typeof(VolumeRemovalSet))]
+[Union(9, typeof(StreamInvitation))]
 public abstract record ManagerMessage;
 
 /// <summary>First frame of a session, and again whenever something in it changes.</summary>

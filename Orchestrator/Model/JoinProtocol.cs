@@ -4,8 +4,8 @@ namespace Orchestrator.Model;
 
 /// <summary>
 /// The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a refusal is a status code with a plain text
-/// message: 400 malformed, 403 wrong token or not allowed, 409, 429, 503. All is the leader's to answer but the CA
-/// and the question who leads.
+/// message: 400 malformed, 403 wrong token or not allowed, 409, 429, 503. Every manager serves
+/// <see cref="Ca"/>, <see cref="Leader"/> and <see cref="Streams"/>; only the leader serves the others.
 /// </summary>
 public static class ClusterPaths
 {
@@ -43,6 +43,12 @@ public static class ClusterPaths
 
     /// <summary>POST, managers only: <see cref="TaskLogsRequest"/> → frames of <see cref="LogMessage"/>.</summary>
     public const string ManagerLogs = "/swarmnet/v1/manager/logs";
+
+    /// <summary>POST, managers only: <see cref="InviteRequest"/> → <see cref="InviteResponse"/>.</summary>
+    public const string Invite = "/swarmnet/v1/manager/invite";
+
+    /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by the invited node: a duplex byte stream.</summary>
+    public const string Streams = "/swarmnet/v1/streams";
 
     /// <summary>
     /// GET with <see cref="AfterTerm"/>, on any manager: answered with a <see cref="LeaderNotice"/> as soon as that
@@ -110,4 +116,10 @@ public static class FrameLimits
 
     /// <summary>A <see cref="LogMessage"/>: a line of 64 KiB of text and what comes with it.</summary>
     public const int Log = 72 * 1024;
+
+    /// <summary>A <see cref="StreamRequest"/> or <see cref="StreamResponse"/>: about 35,000 task ids.</summary>
+    public const int StreamHandshake = 1024 * 1024;
+
+    /// <summary>A <see cref="TaskStats"/>.</summary>
+    public const int Stats = 16 * 1024;
 }

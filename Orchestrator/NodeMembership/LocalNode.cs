@@ -310,7 +310,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private void Serve(RunningManager? manager) => _api.Manager = manager is null ? null : ContextOf(manager);
 
     private ManagerContext ContextOf(RunningManager manager) => new(
-        manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Logs, _context.Time, _context.Ids);
+        manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
+    {
+        Stats = manager.Output,
+    };
 
     private void Activate(StoredNode state, LiveIdentity identity, RunningManager? manager)
     {

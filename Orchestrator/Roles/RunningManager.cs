@@ -1,10 +1,10 @@
 using System.Net;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Api.Logs;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Consensus.Transport;
 using Orchestrator.Dispatching;
+using Orchestrator.Dispatching.Streams;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
 using Orchestrator.Model;
@@ -21,18 +21,25 @@ internal sealed class RunningManager : IAsyncDisposable
 
     private readonly ClusterServer _server;
     private readonly HostContext _context;
+    private readonly StreamInviter _inviter;
+    private readonly StreamBroker _streams;
     private ManagerReplica? _role;
 
     private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
     {
         (_server, Address, _context) = (server, address, context);
-        Logs = new DispatchedLogs(
-            () => Role.Dispatcher?.Logs, new LogRelay(identity, context.Time, () => Role.LeaderAddress));
+        _inviter = new StreamInviter(
+            identity, context.Time, () => Role.Dispatcher, () => Role.LeaderAddress,
+            node => node == identity.Current.NodeId ? LocalAddress : Address);
+        _streams = new StreamBroker(_inviter.InviteAsync, context.Time, context.Ids);
+        var relay = new LogRelay(identity, context.Time, () => Role.LeaderAddress);
+        Output = new TaskOutput(new TaskStreams(_streams, context.Time, (tasks, options, ct) =>
+            Role.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
     }
 
     public ManagerReplica Role => _role ?? throw new InvariantException("a manager's role starts right after its door");
 
-    public ITaskLogs Logs { get; }
+    public TaskOutput Output { get; }
 
     /// <summary>Where it listens for the cluster, with the real port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
@@ -60,6 +67,7 @@ internal sealed class RunningManager : IAsyncDisposable
             routes, store, () => side()?._role?.Dispatcher, () => side()?._role?.LeaderAddress ?? "");
         LeaderEndpoint.Map(
             routes, (term, ct) => side()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
+        StreamEndpoint.Map(routes, () => side()?._streams);
         GroupEndpoints.Map(routes, () => side()?._role?.Admission);
         PeerEndpoint.Map(routes, () => side()?._role?.Receiver, logger);
         PeerLinksEndpoint.Map(
@@ -111,6 +119,7 @@ internal sealed class RunningManager : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
+        _inviter.Dispose();
         if (_role is not null)
             await _role.DisposeAsync();
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
@@ -115,6 +116,10 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     if (context.Lease.Answered(receipt.Number))
                         context.Fence.Release();
                     break;
+                case StreamInvitation invitation:
+                    context.Streams.Invite(
+                        invitation.Manager.Length > 0 ? invitation : invitation with { Manager = connection.Address });
+                    break;
                 case LogRequest request:
                     logs.Open(request, connection);
                     break;
@@ -174,7 +179,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         var said = context.Monitor.Current;
         var inForce = 0UL;
-        await SayAsync(stream, new AgentHello { Description = said, Files = agent.Files.Sent }, ct);
+        var hello = new AgentHello { Description = said, Files = agent.Files.Sent, SupportsStreams = true };
+        await SayAsync(stream, hello, ct);
         // Not by the time of day: a clock that is set back would keep this node silent until it is down.
         var beat = agent.Clock.GetTimestamp();
         while (true)
@@ -227,6 +233,8 @@ internal sealed record AgentSessionContext(
     public required Fence Fence { get; init; }
 
     public required VolumeAgent Volumes { get; init; }
+
+    public required StreamServer Streams { get; init; }
 
     /// <summary><see cref="ManagerRoster.Settings"/> is new.</summary>
     public required Action SettingsChanged { get; init; }

@@ -1,13 +1,16 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
-using Orchestrator.Serialization;
 
 namespace Orchestrator.Agents.Sessions;
 
-/// <summary>The log streams of one session: each request gets one of its own, and all end with the session.</summary>
+/// <summary>
+/// Serves the log requests of managers that predate node streams. Each request gets an upload on the session's
+/// connection, which ends with the session.
+/// </summary>
 internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
 {
     /// <summary>
@@ -26,12 +29,12 @@ internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners
         {
             if (_closed || _streams.ContainsKey(request.RequestId))
                 return;
-            if (_streams.Count >= agent.Options.MaxLogStreams * Overload)
+            if (_streams.Count >= agent.Options.MaxStreams * Overload)
             {
                 LogTooMany(_streams.Count, request.RequestId);
                 return;
             }
-            var reader = _streams.Count < agent.Options.MaxLogStreams ? new TaskLogReader(agent, runners) : null;
+            var reader = _streams.Count < agent.Options.MaxStreams ? new TaskLogReader(agent, runners) : null;
             var cancel = new CancellationTokenSource();
             var call = new LogCall(request, connection, reader, agent.Clock);
             _streams.Add(request.RequestId, new OpenStream(cancel, RunAsync(call, cancel)));
@@ -127,7 +130,8 @@ internal sealed class LogCall(
         }
 
         Task WriteAsync(Stream stream, CancellationToken until) => LogSender.SendAsync(
-            stream, request, (task, lines, life) => ReadAsync(task, lines, now, life), clock, until);
+            stream, new LogStreamRequest { Tasks = request.Tasks, Options = request.Options },
+            (task, lines, life) => ReadAsync(task, lines, now, life), clock, until);
     }
 
     private async Task ReadAsync(TaskId task, ChannelWriter<LogLine> lines, DateTimeOffset now, CancellationToken ct)
@@ -136,77 +140,5 @@ internal sealed class LogCall(
             await reader.ReadAsync(task, request.Options, lines, ct);
         else
             await lines.WriteAsync(TaskLogReader.Explanation(task, "this node sends too many logs already", now), ct);
-    }
-}
-
-/// <summary>
-/// Sends the lines of one log request in the order of time, in frames, several of them in one piece when there are,
-/// then <see cref="LogEnd"/>: without it the manager knows that the log has broken off.
-/// </summary>
-internal static class LogSender
-{
-    /// <summary>Lines of each task that wait at most; then its stream at the runtime waits.</summary>
-    private const int MaxWaiting = 64;
-    private const int PieceBytes = 32 * 1024;
-
-    /// <summary>For a runtime that is slow with one task's log.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
-
-    /// <summary>A task that is followed, and says nothing now, may do so for ever.</summary>
-    private static readonly TimeSpan FollowPatience = TimeSpan.FromMilliseconds(250);
-
-    /// <param name="read">writes the lines of a task, and leaves when it is cancelled</param>
-    public static async Task SendAsync(
-        Stream stream, LogRequest request, Func<TaskId, ChannelWriter<LogLine>, CancellationToken, Task> read,
-        TimeProvider clock, CancellationToken ct)
-    {
-        // The manager answers when it sees the headers, which travel with the first bytes.
-        await stream.FlushAsync(ct);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Channel<LogLine>[] logs = [.. request.Tasks.Select(_ => Channel.CreateBounded<LogLine>(MaxWaiting))];
-        var reading = Task.WhenAll(request.Tasks.Zip(
-            logs, (task, log) => log.Writer.EndWithAsync(read(task, log.Writer, life.Token))));
-        var follow = request.Options.Follow;
-        var merge = new TimeMerge<LogLine>(
-            line => line.Timestamp, follow ? FollowPatience : Patience, follow ? clock.GetUtcNow() : null, clock);
-        try
-        {
-            await WriteAsync(stream, merge.ReadAsync([.. logs.Select(log => log.Reader)], life.Token), life);
-        }
-        finally
-        {
-            await reading;
-        }
-        await FrameStream.WriteFrameAsync<LogMessage>(stream, new LogEnd(), ct);
-    }
-
-    /// <param name="life">of all that reads: it ends with this</param>
-    private static async Task WriteAsync(Stream stream, IAsyncEnumerable<LogLine> lines, CancellationTokenSource life)
-    {
-        using var piece = new MemoryStream();
-        await using var source = lines.GetAsyncEnumerator(life.Token);
-        var next = source.MoveNextAsync().AsTask();
-        try
-        {
-            while (true)
-            {
-                if (piece.Length > 0 && (piece.Length >= PieceBytes || !next.IsCompleted || !await next))
-                {
-                    await stream.WriteAsync(piece.GetBuffer().AsMemory(0, (int)piece.Length), life.Token);
-                    await stream.FlushAsync(life.Token);
-                    piece.SetLength(0);
-                }
-                if (!await next)
-                    return;
-                await FrameStream.WriteFrameAsync<LogMessage>(piece, source.Current, life.Token);
-                next = source.MoveNextAsync().AsTask();
-            }
-        }
-        finally
-        {
-            // An enumerator that still moves must not be disposed.
-            await life.CancelAsync();
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
     }
 }

@@ -15,7 +15,10 @@ internal sealed class ManagerConnection : IDisposable
     /// it</param>
     /// <param name="connectLimit">for the connection and the handshake</param>
     public ManagerConnection(string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectLimit) =>
-        _client = connector.CreateStreamingClient(address, ping, connectLimit);
+        (Address, _client) = (address, connector.CreateStreamingClient(address, ping, connectLimit));
+
+    /// <summary><c>ip:port</c></summary>
+    public string Address { get; }
 
     /// <summary>Opens a stream both ways; the response is the caller's to dispose.</summary>
     /// <param name="write">writes the request's body while the response is read</param>

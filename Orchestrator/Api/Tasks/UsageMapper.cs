@@ -8,14 +8,14 @@ internal static class UsageMapper
 {
     /// <param name="readings">of those tasks whose nodes have told</param>
     public static UsageDto Write(
-        StateSnapshot state, IEnumerable<ServiceTask> tasks, IReadOnlyDictionary<TaskId, TaskReadingDto> readings) =>
+        StateSnapshot state, IEnumerable<ServiceTask> tasks, IReadOnlyDictionary<TaskId, TaskStats> readings) =>
         new()
         {
             Nodes = [.. state.Nodes.Values.Select(Capacity)],
             Tasks = [.. tasks.Select(task => Task(state, task, readings.GetValueOrDefault(task.Id)))],
         };
 
-    public static TaskReadingDto Reading(DateTimeOffset at, ContainerStats stats) => new()
+    private static TaskReadingDto Reading(DateTimeOffset at, ContainerStats stats) => new()
     {
         ReadAt = at,
         CpuNanoseconds = stats.CpuNanoseconds,
@@ -35,7 +35,7 @@ internal static class UsageMapper
         MemoryBytes = node.Description.Resources.MemoryBytes,
     };
 
-    private static TaskUsageDto Task(StateSnapshot state, ServiceTask task, TaskReadingDto? reading)
+    private static TaskUsageDto Task(StateSnapshot state, ServiceTask task, TaskStats? reading)
     {
         var spec = state.SpecOf(task);
         var resources = spec.Template.Resources;
@@ -54,7 +54,7 @@ internal static class UsageMapper
             {
                 NanoCpus = resources?.Limits?.NanoCpus ?? 0, MemoryBytes = resources?.Limits?.MemoryBytes ?? 0,
             },
-            Use = reading,
+            Use = reading is null ? null : Reading(reading.ReadAt, reading.Stats),
         };
     }
 }

@@ -41,7 +41,7 @@ internal sealed class AccessRole
 
     public static AccessRole Worker { get; } = new(
         Grant(Verb.Read, "ca-certificate", "leader"),
-        Grant(Verb.Create, "agent-session", "attachment", "log", "node-certificate"),
+        Grant(Verb.Create, "agent-session", "attachment", "log", "node-certificate", "node-stream"),
         // A demoted manager must learn that it was removed. GroupAdmission admits only managers.
         Grant(Verb.Create, "raft-member"),
         Grant(Verb.Delete, "attachment", "membership"));
@@ -49,7 +49,7 @@ internal sealed class AccessRole
     public static AccessRole Manager { get; } = new(
         Worker._grants,
         Grant(Verb.Read, "log", "raft-link", "raft-member"),
-        Grant(Verb.Create, "raft-stream"));
+        Grant(Verb.Create, "raft-stream", "stream-invitation"));
 
     public bool Allows(Permission permission) => this == Admin || _grants.Contains(permission);
 

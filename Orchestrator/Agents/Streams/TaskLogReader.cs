@@ -4,7 +4,7 @@ using Orchestrator.Model;
 using Orchestrator.Runtime;
 using Orchestrator.Serialization;
 
-namespace Orchestrator.Agents.Sessions;
+namespace Orchestrator.Agents.Streams;
 
 /// <summary>Reads the log of one task; where it cannot, one line says why.</summary>
 internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
@@ -37,20 +37,23 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         }
     }
 
-    private async Task WriteUseAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
+    /// <returns>null when the task has no container</returns>
+    public async Task<TaskStats?> ReadStatsAsync(TaskId task, CancellationToken ct)
     {
         if (runners.Find(task)?.View.Task.ContainerId is not { Length: > 0 } container)
-            return;
+            return null;
         var stats = await agent.Runtime.StatsAsync(container, ct);
+        return new TaskStats { TaskId = task, ReadAt = agent.Now, Stats = stats };
+    }
+
+    /// <summary>Managers that predate node streams request statistics as a log line.</summary>
+    private async Task WriteUseAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        if (await ReadStatsAsync(task, ct) is not { } reading)
+            return;
+        var text = RecordSerializer.Serialize(reading.Stats);
         await output.WriteAsync(
-            new LogLine
-            {
-                TaskId = task,
-                Stream = LogStream.Stdout,
-                Timestamp = agent.Now,
-                Text = RecordSerializer.Serialize(stats),
-            },
-            ct);
+            new LogLine { TaskId = task, Stream = LogStream.Stdout, Timestamp = reading.ReadAt, Text = text }, ct);
     }
 
     private async Task<ContainerObservation?> FindAsync(TaskId task, bool waits, CancellationToken ct)

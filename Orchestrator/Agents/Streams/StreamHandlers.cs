@@ -1,0 +1,74 @@
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Runtime;
+using Orchestrator.Serialization;
+
+namespace Orchestrator.Agents.Streams;
+
+/// <summary>The agent's handler for each kind of <see cref="StreamRequest"/>.</summary>
+internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners)
+{
+    private readonly TaskLogReader _reader = new(agent, runners);
+
+    public StreamHandler? For(StreamRequest request) => request switch
+    {
+        LogStreamRequest logs => OutputOnly((stream, ct) => LogSender.SendAsync(
+            stream, logs, (task, lines, life) => _reader.ReadAsync(task, logs.Options, lines, life), agent.Clock, ct)),
+        StatsStreamRequest stats => OutputOnly((stream, ct) => SendStatsAsync(stream, stats.Tasks, ct)),
+        _ => null,
+    };
+
+    /// <summary>Cancels a handler that reads nothing when the manager leaves: a quiet log would not notice.</summary>
+    private static StreamHandler OutputOnly(StreamHandler send) => async (stream, ct) =>
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var closed = CancelOnCloseAsync();
+        try
+        {
+            await send(stream, life.Token);
+            await stream.CompleteWritesAsync(life.Token);
+            await closed;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task CancelOnCloseAsync()
+        {
+            await stream.WaitForCloseAsync(life.Token);
+            life.CancelSoon();
+        }
+    };
+
+    /// <summary>Sends each result as it arrives, so that one slow container does not hide the others.</summary>
+    private async Task SendStatsAsync(NodeStream stream, ImmutableArray<TaskId> tasks, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task<TaskStats?>[] readings = [.. tasks.Select(task => TryReadStatsAsync(task, life.Token))];
+        try
+        {
+            await foreach (var reading in Task.WhenEach(readings))
+                if (await reading is { } stats)
+                    await FrameStream.WriteFrameAsync(stream, stats, ct);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await ((Task)Task.WhenAll(readings)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<TaskStats?> TryReadStatsAsync(TaskId task, CancellationToken ct)
+    {
+        try
+        {
+            return await _reader.ReadStatsAsync(task, ct);
+        }
+        catch (Exception e) when (e is RuntimeException or IOException or HttpRequestException)
+        {
+            return null; // typically, the container has just exited
+        }
+    }
+}
