@@ -62,7 +62,7 @@ internal static class ApiErrors
         ErrorCodes.ManagerCannotLeave => $"Make it a worker first: swarmnet node demote self\n{ForceLeave}",
         ErrorCodes.VersionConflict => "Someone changed it at the same moment: run the command again.",
         ErrorCodes.NoLeader => "Bring a majority of the managers back, then run the command again.",
-        ErrorCodes.NotManager => "Run it on a manager, or name one: swarmnet -H tcp://MANAGER:PORT …",
+        ErrorCodes.NotManager => "Run it on a manager.",
         ErrorCodes.NotInCluster => "Start a cluster with \"swarmnet init\",\n"
             + "or join one with \"swarmnet join --token TOKEN HOST:PORT\".",
         _ => null,

@@ -22,7 +22,7 @@ internal abstract record ListFlag(string Name, string Description)
 
     public IEnumerable<Option> UpdateOptions =>
     [
-        Flag.List($"--{Name}-add", $"Add or replace: {char.ToLowerInvariant(Description[0])}{Description[1..]}", Value),
+        Flag.List($"--{Name}-add", $"Add or replace: {Description}", Value),
         Flag.List($"--{Name}-rm", $"Remove {Removed}"),
     ];
 
