@@ -51,6 +51,33 @@ public sealed class HostSettingsTests
     }
 
     [Test]
+    public async Task Firewalls_that_close_the_engines_ports_close_a_service_until_the_owner_opens_it()
+    {
+        await OnHostAsync("""
+            iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER
+            iptables -A DOCKER-USER -d 172.16.0.0/12 -j REJECT
+            ip6tables -A INPUT -p ipv6-icmp -j ACCEPT; ip6tables -P INPUT DROP; ip6tables -A FORWARD -j REJECT
+            """);
+        var web = await StartAsync();
+        Assert.That(await AskBothAsync(), Has.All.EqualTo(Refused));
+        Assert.That(await RouterLab.AskAsync(web.Space, Host.Address, 8080), Does.StartWith("web.11"));
+        using var server = _lab.ClientSpace.Tcp(AddressFamily.InterNetworkV6);
+        server.Bind(new IPEndPoint(IPAddress.IPv6Any, 7000));
+        server.Listen();
+        using var outbound = web.Space.Tcp(AddressFamily.InterNetworkV6);
+        await outbound.ConnectAsync(IPAddress.Parse(RouterLab.Client6), 7000).WaitAsync(Eventually.Patience);
+
+        await OnHostAsync("""
+            iptables -I DOCKER-USER -o sn0 -p tcp --dport 8080 -j RETURN
+            ip6tables -I FORWARD -o sn0 -p tcp --dport 8080 -j ACCEPT
+            """);
+        Assert.That(await AskBothAsync(), Is.EqualTo(new[] { Answer, "web.11 sees fd02::10" }));
+
+        Task<string[]> AskBothAsync() =>
+            Task.WhenAll(AskAsync(8080), RouterLab.AskAsync(_lab.ClientSpace, Host.Address6, 8080));
+    }
+
+    [Test]
     public async Task A_port_on_loopback_is_unreachable_for_a_neighbour()
     {
         var web = await StartAsync();

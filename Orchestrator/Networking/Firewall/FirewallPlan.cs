@@ -13,21 +13,30 @@ internal static partial class FirewallPlan
     /// <summary>Belongs to the host's owner. Earlier releases put their rules there.</summary>
     private const string DockerUser = "DOCKER-USER";
 
-    private static readonly ImmutableArray<string> Accepts = ["-i sn0 -j ACCEPT", "-o sn0 -j ACCEPT"];
+    private const string AcceptOutbound = "-i sn0 -j ACCEPT";
+    private const string AcceptInbound = "-o sn0 -j ACCEPT";
+    private const string AcceptReplies = "-o sn0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT";
+    private const string DropInbound = "! -i sn0 -o sn0 -m conntrack --ctstate NEW -j DROP";
+
+    /// <summary>Spelled as iptables lists them. The order of those that are used together does not matter.</summary>
+    private static readonly ImmutableArray<string> Ours = [AcceptOutbound, AcceptInbound, AcceptReplies, DropInbound];
+
+    private static readonly ImmutableArray<string> Accepts = [AcceptOutbound, AcceptInbound];
 
     /// <summary>A misplaced rule is deleted only after its replacement is in place, so no packet is lost.</summary>
     /// <param name="innerPort">UDP port that receives the tunnel's decrypted packets; 0: no tunnel</param>
-    internal static IEnumerable<string> Open(string[] listing, string tunnel, int innerPort)
+    internal static IEnumerable<string> Open(string[] listing, bool isIpv6, string tunnel, int innerPort)
     {
         var forward = RulesOf(listing, Forward);
         var position = PositionIn(forward);
-        if (Filters(listing, Forward))
-            foreach (var accept in Accepts.Except(forward.Skip(position)))
-                yield return $"-I {Forward} {position + 1} {accept}";
+        var wanted = ForwardRules(listing, isIpv6);
+        foreach (var rule in wanted.Except(forward.Skip(position)))
+            yield return $"-I {Forward} {position + 1} {rule}";
 
         // -D deletes the first match, which is the misplaced one.
-        foreach (var accept in forward.Take(position).Where(Accepts.Contains))
-            yield return $"-D {Forward} {accept}";
+        foreach (var (index, rule) in forward.Index())
+            if (Ours.Contains(rule) && (index < position || !wanted.Contains(rule)))
+                yield return $"-D {Forward} {rule}";
         foreach (var accept in RulesOf(listing, DockerUser).Where(Accepts.Contains))
             yield return $"-D {DockerUser} {accept}";
 
@@ -39,8 +48,27 @@ internal static partial class FirewallPlan
     internal static IEnumerable<string> Close(string[] listing, string tunnel) =>
         from chain in new[] { Input, Forward, DockerUser }
         from rule in RulesOf(listing, chain)
-        where chain == Input ? rule.StartsWith(FromTunnel(tunnel), StringComparison.Ordinal) : Accepts.Contains(rule)
+        where chain == Input ? rule.StartsWith(FromTunnel(tunnel), StringComparison.Ordinal)
+            : (chain == Forward ? Ours : Accepts).Contains(rule)
         select $"-D {chain} {rule}";
+
+    /// <summary>
+    /// An engine that does not manage ip6tables serves IPv6 ports through a proxy, behind <c>INPUT</c>. If that chain
+    /// denies by default, a published port stays closed too, until a rule of the owner in <c>FORWARD</c> accepts it.
+    /// </summary>
+    private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
+    {
+        if (!isIpv6 || RulesOf(listing, Forward).Contains($"-j {DockerUser}") || !DeniesByDefault(listing, Input))
+            return Filters(listing, Forward) ? Accepts : [];
+        return DeniesByDefault(listing, Forward)
+            ? [AcceptOutbound, AcceptReplies]
+            : [AcceptOutbound, AcceptReplies, DropInbound];
+    }
+
+    /// <summary>ufw's chains exist even while it allows everything. When it denies, it sets the policy.</summary>
+    private static bool DeniesByDefault(string[] listing, string chain) =>
+        listing.Contains($"-P {chain} DROP")
+        || RulesOf(listing, chain).Any(rule => DefaultVerdict().Match(rule).Groups["deny"].Success);
 
     /// <summary>
     /// The number of rules that must precede ours. With Docker these end with its jumps, so a service is restricted as
@@ -49,7 +77,7 @@ internal static partial class FirewallPlan
     private static int PositionIn(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
         ? Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal))
         : forward.TakeWhile(rule => !DefaultVerdict().IsMatch(rule)).ToList()
-            .FindLastIndex(rule => !Accepts.Contains(rule)));
+            .FindLastIndex(rule => !Ours.Contains(rule)));
 
     private static string FromTunnel(string tunnel) => $"-i {tunnel} -p udp -m udp --dport ";
 
@@ -67,7 +95,7 @@ internal static partial class FirewallPlan
     }
 
     /// <summary>A rule without conditions that acts as the chain's policy, or the start of ufw's.</summary>
-    [GeneratedRegex("""^(-m comment --comment ("[^"]*"|\S+) )?-[jg] (\S*(DROP|REJECT)|ufw6?-after-)""",
+    [GeneratedRegex("""^(-m comment --comment ("[^"]*"|\S+) )?-[jg] (\S*(?<deny>DROP|REJECT)|ufw6?-after-)""",
         RegexOptions.IgnoreCase)]
     private static partial Regex DefaultVerdict();
 }

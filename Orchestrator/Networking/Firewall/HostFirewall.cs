@@ -28,25 +28,28 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
             await ApplyAsync(Plan, ct);
         }
 
-        IEnumerable<string> Plan(string[] listing) => FirewallPlan.Open(listing, settings.TunnelDevice, innerPort);
+        IEnumerable<string> Plan(string program, string[] listing) => Opening(program, listing, innerPort);
     }
 
     /// <returns>whether nothing is missing</returns>
     internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
     {
         foreach (var program in Present())
-            if (FirewallPlan.Open(await RulesAsync(program, ct), settings.TunnelDevice, innerPort).Any())
+            if (Opening(program, await RulesAsync(program, ct), innerPort).Any())
                 return false;
         return true;
     }
 
     internal Task CloseAsync(CancellationToken ct) =>
-        ApplyAsync(listing => FirewallPlan.Close(listing, settings.TunnelDevice), ct);
+        ApplyAsync((_, listing) => FirewallPlan.Close(listing, settings.TunnelDevice), ct);
 
-    private async Task ApplyAsync(Func<string[], IEnumerable<string>> plan, CancellationToken ct)
+    private IEnumerable<string> Opening(string program, string[] listing, int innerPort) =>
+        FirewallPlan.Open(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
+
+    private async Task ApplyAsync(Func<string, string[], IEnumerable<string>> plan, CancellationToken ct)
     {
         foreach (var program in Present())
-            foreach (var command in plan(await RulesAsync(program, ct)))
+            foreach (var command in plan(program, await RulesAsync(program, ct)))
                 await programs.RunAsync(settings.HostSpace, [program, "-w", .. command.Split(' ')], "", ct);
     }
 

@@ -12,6 +12,11 @@ namespace Orchestrator.Networking.Firewall;
 /// A client's packet that comes late or out of its window is not translated (see <see cref="RouterRules"/>): the host
 /// would take it for its own and answer with a reset. So it is dropped. So is a packet from outside for a loopback
 /// address, which NAT (the engine's too) would translate before the kernel checks it, or for the router itself.
+/// <para>
+/// Firewalls such as ufw-docker recognize traffic to containers by its private destination, but the router's addresses
+/// are link-local. So <c>alias</c> moves the destination to the end of Docker's default subnet just before iptables'
+/// <c>FORWARD</c> chain, and <c>unalias</c> restores it just after. Routing and conntrack never see the alias.
+/// </para>
 /// </remarks>
 internal static class HostRules
 {
@@ -52,6 +57,13 @@ internal static class HostRules
             ip6 daddr . meta l4proto . th dport @except6 return
             meta nfproto ipv4 meta l4proto . th dport @ports dnat ip to 169.254.77.2
             meta nfproto ipv6 meta l4proto . th dport @ports dnat ip6 to fd77::2
+          }
+          chain alias { type filter hook forward priority filter - 1;
+            oifname "sn0" iifname != "sn0" ct status dnat ip daddr 169.254.77.0/24 \
+              ip daddr set ip daddr & 0.0.0.255 | 172.17.255.0
+          }
+          chain unalias { type filter hook forward priority filter + 1;
+            oifname "sn0" ip daddr 172.17.255.0/24 ip daddr set ip daddr & 0.0.0.255 | 169.254.77.0
           }
           chain leave { type nat hook postrouting priority srcnat;
             oifname "sn0" fib saddr type local masquerade
