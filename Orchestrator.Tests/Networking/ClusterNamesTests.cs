@@ -74,6 +74,20 @@ public sealed class ClusterNamesTests
     }
 
     [Test]
+    public void A_shared_alias_omits_services_without_ready_tasks_unless_none_has_any()
+    {
+        var (blue, green) = (Service("blue", alias: "shop"), Service("green", alias: "shop"));
+        Assert.That(Resolve("shop").Split(' '), Is.EquivalentTo(new[] { VirtualIp(blue), VirtualIp(green) }));
+        Start(green, "t1");
+        Start(blue, "t2", TaskState.Starting);
+        Assert.That((Resolve("shop"), Resolve("blue")), Is.EqualTo((VirtualIp(green), VirtualIp(blue))));
+        Start(blue, "t3");
+        Assert.That(Resolve("shop").Split(' '), Is.EquivalentTo(new[] { VirtualIp(blue), VirtualIp(green) }));
+
+        string VirtualIp(ServiceId service) => _plane.State.Service(service)!.VirtualAddresses[0].Address;
+    }
+
+    [Test]
     public void Tasks_that_are_not_ready_are_listed_on_request_until_they_stop([Values] bool publishes)
     {
         var labels = StringMap.Empty.Add(ServiceOptions.PublishNotReady.Label, publishes ? "true" : "false");
@@ -111,13 +125,16 @@ public sealed class ClusterNamesTests
 
     private ServiceId Service(
         string name, string hostname = "", ImmutableSortedDictionary<string, string>? labels = null,
-        string[]? networks = null) => _plane.AddService(name, 0, spec => spec with
+        string[]? networks = null, string? alias = null) => _plane.AddService(name, 0, spec => spec with
     {
         Labels = labels ?? StringMap.Empty,
         Template = spec.Template with
         {
             Container = spec.Template.Container with { Hostname = hostname },
-            Networks = [.. (networks ?? ["net"]).Select(net => new NetworkAttachment { Network = $"net-{net}" })],
+            Networks = [.. (networks ?? ["net"]).Select(net => new NetworkAttachment
+            {
+                Network = $"net-{net}", Aliases = alias is null ? [] : [alias],
+            })],
         },
     });
 

@@ -46,7 +46,7 @@ public sealed class ClusterResolverTests
     [TestCase("tasks.web.MY_NET", DnsMessages.A, "10.0.1.5 5,10.0.1.6 5")]
     [TestCase("web.1", DnsMessages.A, "10.0.1.5 5")]
     [TestCase("four", DnsMessages.Aaaa, "", Description = "known, without that type: nobody else is asked")]
-    [TestCase("four", 16, "")]
+    [TestCase("four", 15, "", Description = "MX")]
     [TestCase("empty", DnsMessages.A, "")]
     [TestCase("a\"b $(x)", DnsMessages.A, "10.0.1.10 5")]
     [TestCase("GRÖßE", DnsMessages.A, "10.0.1.11 5")]
@@ -72,6 +72,10 @@ public sealed class ClusterResolverTests
         Assert.That(decision.Reply, Is.Null);
         Assert.That(decision.Elsewhere!.Name, Is.EqualTo(name));
     }
+
+    [Test]
+    public void NS_SOA_TXT_SRV_and_CAA_queries_for_a_cluster_name_are_forwarded([Values(2, 6, 16, 33, 257)] int type) =>
+        Assert.That(Decide("10.0.1.5", DnsMessages.Ask("api.example.com", type)).Elsewhere, Is.Not.Null);
 
     [TestCase("10.0.3.5", "example.com", Description = "only on an internal network")]
     [TestCase("10.0.3.5", "secret.of.mine.example.com")]

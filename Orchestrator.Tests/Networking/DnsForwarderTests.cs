@@ -101,33 +101,33 @@ public sealed class DnsForwarderTests
     }
 
     [Test]
-    public async Task A_program_that_asks_twice_hears_within_five_seconds_that_nobody_answers()
+    public async Task A_client_gets_a_failure_within_five_seconds_if_the_server_does_not_respond()
     {
         var clock = new FakeTimeProvider();
-        var forwarder = Forwarder(clock, Server(_ => []));
-        for (var asked = 0; asked < 2; asked++)
-        {
-            var answer = forwarder.AskAsync(Query, isStream: false, default);
-            clock.Advance(TimeSpan.FromSeconds(2.5));
-            Assert.That(DnsMessages.Read(await answer).Reason, Is.EqualTo(2));
-        }
+        var answer = Forwarder(clock, Server(_ => [])).AskAsync(Query, isStream: false, default);
+        clock.Advance(TimeSpan.FromSeconds(4.5));
+        Assert.That(DnsMessages.Read(await answer).Reason, Is.EqualTo(2));
     }
 
     [Test]
-    public async Task An_answer_counts_also_when_nobody_else_can_be_asked()
+    public async Task The_last_server_has_four_seconds_to_respond([Values(0, 2)] int silent)
     {
         using var gate = new ManualResetEventSlim();
         var clock = new FakeTimeProvider();
-        var forwarder = Forwarder(clock, Server(question =>
+        var slow = Server(question =>
         {
             gate.Wait();
             return [DnsMessages.Reply(question, 0, "192.0.2.7")];
-        }));
+        });
+        var forwarder = Forwarder(clock, [.. Enumerable.Range(0, silent).Select(_ => Server(_ => [])), slow]);
         var answer = forwarder.AskAsync(Query, isStream: false, default);
-        await clock.UntilTimerAsync(DnsForwarder.Turn);
-        clock.Advance(DnsForwarder.Turn);
+        for (var turn = 0; turn < silent; turn++)
+        {
+            await clock.UntilTimerAsync(DnsForwarder.Turn);
+            clock.Advance(DnsForwarder.Turn);
+        }
         await clock.UntilTimerAsync(DnsForwarder.Patience);
-        clock.Advance(DnsForwarder.Turn * 1.5);
+        clock.Advance(TimeSpan.FromSeconds(3.9));
 
         gate.Set();
         Assert.That(DnsMessages.Read(await answer).Records, Is.EqualTo(new[] { "192.0.2.7 60" }));

@@ -13,6 +13,7 @@ internal static class ClusterResolver
     /// <summary>A service keeps its address as long as it lives.</summary>
     private const int VirtualSeconds = 600;
 
+    private const int MailType = 15;
     private const int AnyType = 255;
 
     /// <param name="isStream">over TCP, where an answer may have any length</param>
@@ -40,7 +41,11 @@ internal static class ClusterResolver
     {
         if (query.Type is DnsReply.PointerType or AnyType && Reversed(query.Name) is { } address)
             return Owner(networks, address) is { } owner ? [owner] : null;
-        if (Find(networks, query.Name) is not { } named)
+
+        // As in Docker, other types are forwarded: a host name may also be a public name, with TXT or CAA records.
+        // The empty answer for MX makes a mail client use the name's address (RFC 5321, section 5.1).
+        if (query.Type is not (DnsReply.AddressType or DnsReply.Address6Type or MailType or AnyType)
+            || Find(networks, query.Name) is not { } named)
             return null;
         var seconds = named.IsVirtual ? VirtualSeconds : TaskSeconds;
         var texts = (query.Type is DnsReply.AddressType or AnyType ? named.V4 : [])

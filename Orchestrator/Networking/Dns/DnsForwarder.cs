@@ -19,11 +19,10 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>Of the third byte: who asked asks again over TCP.</summary>
     private const byte IsCut = 0x02;
 
-    /// <summary>
-    /// Programs wait five seconds, and ask once more when they hear of a failure: both times together take no longer. A
-    /// server that needs more for a name has found it by the second time.
-    /// </summary>
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(2.4);
+    private const int MostAttempts = 3;
+
+    /// <summary>The time that each server has to respond, as in Docker. C libraries wait five seconds.</summary>
+    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
     /// <summary>Then the next one is asked too; the answer of the one before still counts.</summary>
     internal static readonly TimeSpan Turn = TimeSpan.FromSeconds(0.7);
@@ -79,13 +78,14 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> ask,
         CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(Patience, time);
+        var lastServerStart = Turn * (Math.Clamp(candidates.Length, 1, MostAttempts) - 1);
+        using var patience = new CancellationTokenSource(lastServerStart + Patience, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
         var asked = new List<Task<byte[]?>>();
         byte[]? refusal = null;
 
         // Each twice, since a datagram may be lost; no more than there are turns.
-        var order = candidates.Concat(candidates).Take((int)(Patience / Turn)).ToArray();
+        var order = candidates.Concat(candidates).Take(MostAttempts).ToArray();
         foreach (var (place, server) in order.Index())
         {
             asked.Add(ask(server, end.Token));

@@ -79,6 +79,7 @@ internal static class DnsTables
             names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address!], network));
         }
 
+        var idle = new List<(string Name, NetworkAddress Address)>();
         var byService = tasks.ToLookup(pair => pair.Task.Service);
         foreach (var service in view.Services.Values)
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
@@ -87,16 +88,20 @@ internal static class DnsTables
                     .Where(pair => pair.Task.Serves || (service.PublishesNotReady && pair.Task.IsWanted))
                     .Select(pair => pair.Address!).ToArray();
                 var isVirtual = endpoint.Address.Length > 0;
+                var isIdle = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
+                var virtualIp = new NetworkAddress
+                {
+                    Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6,
+                };
                 var addresses = isVirtual
-                    ? Named([new NetworkAddress
-                    {
-                        Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6,
-                    }], network, isVirtual: true)
+                    ? Named(isIdle ? [] : [virtualIp], network, isVirtual: true)
                     : Named(own, network);
                 foreach (var name in endpoint.Aliases.Prepend(service.Name)
                     .Select(name => name.ToLowerInvariant()).Distinct())
                 {
                     Add(name, addresses);
+                    if (isIdle)
+                        idle.Add((name, virtualIp));
                     Add($"tasks.{name}", Named(own, network));
                 }
             }
@@ -118,14 +123,19 @@ internal static class DnsTables
             foreach (var alias in guest.Aliases)
                 Add(alias.ToLowerInvariant(), Named([address!], network));
         }
+
+        // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
+        foreach (var unserved in idle.ToLookup(entry => entry.Name, entry => entry.Address))
+            if (names[unserved.Key] is { V4: [], V6: [] } empty)
+                names[unserved.Key] = Named(unserved, network, empty.IsVirtual);
         return names;
 
-        // Services and attached containers may share an alias: it stands for all of them.
+        // Services and attached containers may share an alias. Its addresses then change with their tasks.
         void Add(string name, NamedAddresses addresses) => names[name] =
             names.TryGetValue(name, out var others)
                 ? new NamedAddresses(
                     [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
-                    others.IsVirtual && addresses.IsVirtual, others.IsTask && addresses.IsTask)
+                    IsVirtual: false, others.IsTask && addresses.IsTask)
                 : addresses;
     }
 
