@@ -126,6 +126,33 @@ public sealed class RouteTableTests
         Assert.That(Complete("one").Tasks.Select(task => task.Id.Value), Is.EqualTo(new[] { "t1" }));
     }
 
+    [TestCase(MountType.Volume, "data-{{.Task.Slot}}", TaskState.Running)]
+    [TestCase(MountType.Volume, "data", TaskState.Starting)]
+    [TestCase(MountType.Bind, "/srv/db", TaskState.Running)]
+    public void A_task_with_data_keeps_its_route_while_its_node_carries_traffic(MountType type, string source, TaskState state)
+    {
+        plane.Propose(new Transaction { Format = Formats.Volumes });
+        var mount = new Mount { Type = type, Source = source, Target = "/data" };
+        plane.UpdateService(web, spec => Volumes.VolumeCluster.Mounting(spec, mount), template: true);
+        plane.AddNetworkedTask(web, "t2", "two", state);
+        var table = RouteTable.Of(plane.State);
+
+        plane.SetNodeState("two", NodeState.Down);
+        Assert.That(Row()?.Serves, Is.False, "another replica serves");
+        SetDataPath(isDown: true);
+        Assert.That(Row(), Is.Null);
+        SetDataPath(isDown: false);
+        plane.ChangeTask("t1", task => task with { Desired = TaskState.Shutdown });
+        Assert.That(Row()?.Serves, Is.EqualTo(state == TaskState.Running), "no other replica serves");
+        plane.ChangeTask("t2", task => task with { Desired = TaskState.Shutdown });
+        Assert.That(Row(), Is.Null);
+
+        RoutedTask? Row() => (table = table.After(plane.State)).Routes.Services[web.Value].Tasks.GetValueOrDefault("t2");
+
+        void SetDataPath(bool isDown) =>
+            plane.ChangeNode("two", node => node with { Status = node.Status with { IsDataPathDown = isDown } });
+    }
+
     [Test]
     public void Tasks_of_a_removed_service_stay_until_they_have_ended()
     {

@@ -6,7 +6,7 @@ namespace Orchestrator.Dispatching;
 
 /// <summary>
 /// Records whether a node that is down still carries traffic. <see cref="ServiceRoutes"/> keeps a service's last tasks
-/// on such a node in the load balancer.
+/// on such a node in the load balancer, and the names and routes of its tasks with data.
 /// </summary>
 internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter writer)
 {
@@ -27,7 +27,8 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
         if (state.Level < Formats.Volumes)
             return;
         var down = state.Nodes.Values.Where(node => node is { IsDown: true, Number: not 0, Status.HasLeft: false }
-            && state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && ServiceRoutes.Serves(task)))
+            && state.TasksOn(node.Id).Values.Any(
+                task => !task.Addresses.IsEmpty && ServiceRoutes.IsWanted(task) && task.Status.State.HoldsResources()))
             .ToArray();
         if (down.Length == 0)
             return;

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
@@ -63,7 +64,8 @@ internal sealed record ServiceRoutes
     private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort) =>
         !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
             && task.NodeId is { } id && state.Node(id) is { } node
-        && (RouteChanges.IsReached(node) || (isLastResort && Serves(task) && RouteChanges.MayCarryTraffic(node)))
+        && (RouteChanges.IsReached(node) || (RouteChanges.MayCarryTraffic(node)
+            && ((isLastResort && Serves(task)) || (IsWanted(task) && HasData(state, task, node)))))
             ? new RoutedTask
             {
                 Id = task.Id,
@@ -76,12 +78,17 @@ internal sealed record ServiceRoutes
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-                Serves = Serves(task),
+                Serves = Serves(task) && (isLastResort || RouteChanges.IsReached(node)),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
                     : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
             }
             : null;
+
+    /// <summary>Other replicas are no substitute for such a task: its peers need its name and its route.</summary>
+    private static bool HasData(StateSnapshot state, ServiceTask task, Node node) =>
+        WritableMounts.Of(state.SpecOf(task).Template.Container).Any()
+        || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(node));
 
     /// <summary>
     /// Published ports lead to the first address, which must be on the interface that replies leave by: otherwise
