@@ -21,6 +21,10 @@ public static class VolumeDrivers
     /// <summary>The volume keeps no data on the node.</summary>
     public static bool IsRemote(DriverConfig? driver) => !IsLocal(driver) && !IsBind(driver!);
 
+    /// <summary>The host directory of a volume with <c>o=bind</c>; null for other volumes.</summary>
+    public static string? BoundPath(DriverConfig? driver) =>
+        driver is not null && IsBind(driver) ? driver.Options.GetValueOrDefault("device") : null;
+
     /// <summary>Hash of driver and options, which may hold a password; 0 without options.</summary>
     public static uint Fingerprint(DriverConfig? driver) =>
         driver is null || driver.Options.IsEmpty

@@ -7,8 +7,8 @@ namespace Orchestrator.Orchestration;
 
 /// <summary>
 /// Holds back a single writer (<see cref="WritableMounts.NeedSingleWriter"/>) while a predecessor may run on a
-/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to the same volume or bind
-/// source and whose slot or service was removed.
+/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping
+/// source (<see cref="MountSources"/>) and whose slot or service was removed.
 /// </summary>
 internal sealed class WriterGate
 {
@@ -41,18 +41,22 @@ internal sealed class WriterGate
 
     /// <returns>null when none runs on a reachable node</returns>
     public ServiceTask? PredecessorOf(ServiceTask task) => _started[task.Place]
-        .Concat(SourcesOf(task).SelectMany(
-            source => _removedBySource[source].Where(old => Conflicts(task, old, source))))
+        .Concat(
+            from source in SourcesOf(task)
+            from writers in _removedBySource
+            where MountSources.Overlap(source, writers.Key)
+            from old in writers
+            where Conflicts(task, old, _sharedSources.Contains(source) || _sharedSources.Contains(writers.Key))
+            select old)
         .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayRunOn(_state, old));
 
     /// <summary>
     /// A service that already runs other writers of the source need not wait for one more, and a global service has
     /// one writer per node. Without these exceptions one hung engine would block such a service on all nodes.
     /// </summary>
-    private bool Conflicts(ServiceTask task, ServiceTask old, string source) => old.ServiceId == task.ServiceId
-        ? !_sharedSources.Contains(source)
-        : (old.NodeId ?? old.OnlyNode) == task.NodeId
-            || (!_sharedSources.Contains(source) && (old.OnlyNode is null || task.OnlyNode is null));
+    private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared) => old.ServiceId == task.ServiceId
+        ? !isShared
+        : (old.NodeId ?? old.OnlyNode) == task.NodeId || (!isShared && (old.OnlyNode is null || task.OnlyNode is null));
 
     /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
     private static bool MayRun(ServiceTask task) => task.Desired > TaskState.Ready && !task.Status.State.IsTerminal();
@@ -63,9 +67,10 @@ internal sealed class WriterGate
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
 
-    /// <summary>Volume names and host paths cannot collide: only paths begin with a slash.</summary>
+    /// <summary>A volume that binds a directory has two sources: its name and the path.</summary>
     private IEnumerable<string> SourcesOf(ServiceTask task) => WritableMounts.Of(_state.SpecOf(task).Template.Container)
-        .Select(mount => Expand(mount.Source, task).TrimEnd('/'));
+        .SelectMany(mount => new[] { mount.Source, VolumeDrivers.BoundPath(mount.Volume?.Driver) }).OfType<string>()
+        .Select(source => MountSources.Normalize(Expand(source, task)));
 
     private string Expand(string source, ServiceTask task)
     {
