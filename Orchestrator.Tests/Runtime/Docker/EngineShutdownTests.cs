@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Runtime.Docker;
 
@@ -10,18 +11,24 @@ internal sealed class EngineShutdownTests
     [TestCase(101, 1, false, ExpectedResult = true, TestName = "An_exit_before_the_oldest_event_is_an_interruption")]
     [TestCase(101, 0, true, ExpectedResult = false, TestName = "An_engine_with_live_restore_interrupts_nothing")]
     [TestCase(101, 256, false, ExpectedResult = false, TestName = "A_full_event_buffer_proves_no_interruption")]
-    [TestCase(101, 0, true, true, ExpectedResult = true, TestName = "The_restart_that_enables_live_restore_interrupts")]
-    public async Task<bool> An_exit_at_second_100(int eventSecond, int events, bool liveRestore, bool wasDisabled = false)
+    [TestCase(101, 0, true, false, ExpectedResult = true, TestName = "The_restart_that_enables_live_restore_interrupts")]
+    [TestCase(101, 0, true, null, ExpectedResult = true, TestName = "Live_restore_first_seen_after_the_exit_proves_nothing")]
+    [TestCase(99, 1, true, null, ExpectedResult = false, TestName = "A_restart_of_the_daemon_alone_interrupts_nothing")]
+    public async Task<bool> An_exit_at_second_100(long eventSecond, int events, bool liveRestore, bool? before = true)
     {
+        var time = new FakeTimeProvider();
+        eventSecond += time.GetUtcNow().ToUnixTimeSeconds() - 90;
         await using var engine = await FakeEngine.StartAsync(context => context.Json(
             context.Request.Path.Value!.EndsWith("/info", StringComparison.Ordinal)
                 ? $$"""{"LiveRestoreEnabled":{{(liveRestore ? "true" : "false")}}}"""
                 : string.Concat(Enumerable.Repeat($$"""{"timeNano":{{eventSecond}}000000000}""", events))));
         using var client = engine.Client();
-        var finished = DateTimeOffset.FromUnixTimeSeconds(100);
+        var finished = time.GetUtcNow().AddSeconds(10);
         var ended = new ContainerObservation("c", new TaskId("t"), ContainerState.Exited) { FinishedAt = finished };
-        var shutdown = new EngineShutdown(client, TimeProvider.System);
-        shutdown.NoteLiveRestore(!wasDisabled);
+        var shutdown = new EngineShutdown(client, time);
+        if (before is { } wasEnabled)
+            shutdown.NoteLiveRestore(wasEnabled);
+        time.Advance(TimeSpan.FromSeconds(20));
         shutdown.NoteLiveRestore(liveRestore);
         return await shutdown.HasEndedAsync(ended, CancellationToken.None);
     }

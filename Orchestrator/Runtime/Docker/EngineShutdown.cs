@@ -14,8 +14,11 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
     /// </summary>
     private const int NearlyFull = 200;
 
-    /// <summary>UTC ticks; 0 if live-restore was never seen disabled, the maximum while it is disabled.</summary>
-    private long _liveRestoreSince;
+    /// <summary>
+    /// UTC ticks; the maximum until live-restore is seen enabled. The engine reports only its present setting, so an
+    /// exit before that moment may have happened without live-restore.
+    /// </summary>
+    private long _liveRestoreSince = long.MaxValue;
 
     /// <summary>The restart that enables live-restore still ends all containers.</summary>
     public void NoteLiveRestore(bool isEnabled)
