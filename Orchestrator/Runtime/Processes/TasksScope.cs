@@ -16,6 +16,10 @@ internal static class TasksScope
     /// </summary>
     private const string Keeper = "keeper";
 
+    /// <summary>0 means the writing process. Newer versions of systemd-run would turn $$ into $.</summary>
+    internal const string Script = "exec </dev/null >/dev/null 2>&1; "
+        + "mkdir -p \"$0\" && echo 0 >\"$0/cgroup.procs\" && exec sleep infinity";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     /// <param name="mount">of the unified hierarchy</param>
@@ -46,9 +50,6 @@ internal static class TasksScope
     /// <summary>The program becomes the keeper, and goes on when the daemon ends.</summary>
     private static bool TryStart(string program, string group)
     {
-        // 0 means the writing process. Newer versions of systemd-run would turn $$ into $.
-        const string Script = "exec </dev/null >/dev/null 2>&1; "
-            + "mkdir -p \"$0\" && echo 0 >\"$0/cgroup.procs\" && exec sleep infinity";
         try
         {
             using var process = Process.Start(program,
