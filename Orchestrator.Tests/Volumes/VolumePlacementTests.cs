@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
+using Orchestrator.Orchestration;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Scheduling.Rebalancing;
 using Orchestrator.Store;
@@ -31,6 +32,19 @@ public sealed class VolumePlacementTests
         _cluster.Remove(db);
         Assert.That(_cluster.NodesOf(_cluster.Create("renamed", Named("data"))), Is.EqualTo("a"));
         Assert.That(_cluster.Copies, Is.EqualTo(["data a"]));
+    }
+
+    [Test]
+    public void A_rollback_returns_to_the_volume_of_the_earlier_revision()
+    {
+        var db = _cluster.CreateOnA("db", Named("data"));
+        _cluster.Update(db, spec => Only(Mounting(spec, Named("other")), "b"));
+        Assert.That(_cluster.NodesOf(db), Is.EqualTo("b"));
+        var service = _cluster.State.Service(db)! with { UpdateStatus = new() { From = 1 } };
+        _cluster.Plane.Apply([.. Revisions.Back(_cluster.State, service, Revisions.AskedFor, _cluster.Plane.Now)]);
+        _cluster.Run();
+        Assert.That(_cluster.NodesOf(db), Is.EqualTo("a"));
+        Assert.That(_cluster.Copies, Is.EqualTo(["data a", "other b"]));
     }
 
     [Test]

@@ -16,6 +16,7 @@ namespace Orchestrator.Model;
 [Union(10, typeof(Hook))]
 [Union(11, typeof(ServiceHook))]
 [Union(12, typeof(Volume))]
+[Union(13, typeof(PlacementRecord))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -46,6 +47,7 @@ public enum Table
     Hooks = 10,
     ServiceHooks = 11,
     Volumes = 12,
+    Placements = 13,
 }
 
 /// <summary>System data of an object.</summary>

@@ -122,9 +122,9 @@ internal sealed class SchedulingRun(
     /// the way.
     /// </summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group) =>
-        Volumes.LastRunOf(task) is { Eviction: null } last && last.NodeId == node.Node.Id
+        Volumes.LastRunOf(task)?.Eviction is null && Volumes.LastNodeOf(task) == node.Node.Id
         && (node.Node.Status.State == NodeState.Unknown
-            || (last.Status.State.HoldsResources() && NodeFilters.Fixed.PassAll(group, node)
+            || (Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Fixed.PassAll(group, node)
                 && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst));
 
     private bool WaitsForStack(ServiceSpec spec)

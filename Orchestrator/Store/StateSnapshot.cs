@@ -57,6 +57,9 @@ public sealed class StateSnapshot
     /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
     public SortedMap<Volume> Volumes => (SortedMap<Volume>)Tables[(int)Table.Volumes];
 
+    /// <summary>By service name.</summary>
+    public SortedMap<PlacementRecord> Placements => (SortedMap<PlacementRecord>)Tables[(int)Table.Placements];
+
     /// <summary>What only one object can have, and the key of the one that has it: see <see cref="Claim"/>.</summary>
     public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
 

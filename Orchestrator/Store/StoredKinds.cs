@@ -75,11 +75,13 @@ internal static class StoredKinds
 
     public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
 
+    public static readonly StoredKind<PlacementRecord> Placements = new(Table.Placements, "placement", Formats.Volumes);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
-        Containers, PageTokens,
+        Containers, PageTokens, Placements,
     ];
 
     /// <summary>Indexed by table number.</summary>

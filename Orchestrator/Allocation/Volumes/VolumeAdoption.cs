@@ -22,7 +22,8 @@ internal static class VolumeAdoption
             if (state.Node(task.NodeId!.Value) is { } node && draft.CopiesOf(mount.Name) is var copies
                 && copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
                 draft.Put(draft.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
-        return draft.Changes;
+        return draft.Changes.Concat(
+            PlacementRecords.After(state, state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt), now));
     }
 
     /// <summary>Records the copy on the task's node, unless the task's slot has one already.</summary>

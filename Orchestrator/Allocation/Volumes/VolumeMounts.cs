@@ -43,6 +43,9 @@ internal static class VolumeMounts
 
     public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
 
+    public static bool MayHoldUntrackedData(Mount mount) =>
+        mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount);
+
     public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot");
 
     /// <summary>Several tasks of the service mount this same name at a time.</summary>

@@ -39,7 +39,7 @@ internal static class VolumeProgress
                     || other.Status.State is TaskState.Rejected or TaskState.Shutdown))
                     draft.Delete(volume);
             }
-        return draft.Changes;
+        return draft.Changes.Concat(PlacementRecords.After(state, reported, now));
     }
 
     /// <summary>The slot moves only now that its new task runs: until then the old node may still return.</summary>

@@ -56,9 +56,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             else
                 required.Add(location);
         }
-        if (own.Count == 0 && last is not null && Dependencies.Of(spec).IsEmpty
-            && (spec.Template.Container.Mounts.Any(MayHoldUntrackedData) || HasStatefulSidecar(task.ServiceId)))
-            own.Add(last.NodeId!.Value);
+        if (own.Count == 0 && LastNodeOf(task) is { } lastNode && Dependencies.Of(spec).IsEmpty
+            && (spec.Template.Container.Mounts.Any(VolumeMounts.MayHoldUntrackedData)
+                || HasStatefulSidecar(task.ServiceId)))
+            own.Add(lastNode);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
@@ -72,6 +73,17 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             _lastRuns[task.ServiceId] = slots = VolumeMounts.LastRunOf(state, task.ServiceId);
         return slots.GetValueOrDefault(task.Slot);
     }
+
+    /// <summary>The history of a slot that was removed is incomplete or gone, so the record decides then.</summary>
+    public NodeId? LastNodeOf(ServiceTask task) => LastRunOf(task) is { Desired: < TaskState.Remove } last
+        ? last.NodeId
+        : state.Placements.GetValueOrDefault(state.SpecOf(task).Name)?.NodeOf(task.Slot) ?? LastRunOf(task)?.NodeId;
+
+    /// <summary>The slot's last task still holds resources there. It may belong to a removed service.</summary>
+    public bool HasPredecessorOn(NodeId node, ServiceTask task) => LastRunOf(task) is { } last && last.NodeId == node
+        ? last.Status.State.HoldsResources()
+        : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
+            && old.Status.State.HoldsResources() && state.SpecOf(old).Name == state.SpecOf(task).Name);
 
     public bool HasNewVolume(ServiceTask task) => state.Level >= Formats.Volumes && LastRunOf(task) is null
         && VolumeMounts.Of(state, task).Any(
@@ -171,9 +183,6 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private bool HasStatefulSidecar(ServiceId service) =>
         !state.Volumes.IsEmpty && WithStatefulSidecars.Contains(service);
-
-    private static bool MayHoldUntrackedData(Mount mount) =>
-        mount is { ReadOnly: false, Source.Length: > 0 } && !VolumeMounts.IsLocal(mount);
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
     private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= SpecialNodes.ManyFailures

@@ -1,0 +1,66 @@
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Allocation.Volumes;
+
+/// <summary>Maintains the <see cref="PlacementRecord"/> rows, and bounds their size and number. Pure.</summary>
+internal static class PlacementRecords
+{
+    /// <summary>Higher slots rely on the task history.</summary>
+    public const int MaxSlots = 100;
+
+    /// <summary>The table may have this many more rows than there are services.</summary>
+    public const int MaxRemoved = 1000;
+
+    /// <summary>A row's age decides when it is deleted, so a task that stops refreshes a row older than this.</summary>
+    private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
+
+    /// <param name="tasks">with their new statuses</param>
+    public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
+    {
+        SortedDictionary<string, PlacementRecord>? rows = null;
+        foreach (var task in tasks)
+        {
+            if (task.OnlyNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
+                continue;
+            var spec = state.SpecOf(task);
+            if (!spec.Template.Container.Mounts.Any(VolumeMounts.MayHoldUntrackedData))
+                continue;
+            rows ??= new(StringComparer.Ordinal);
+            rows[spec.Name] = With(task, rows.GetValueOrDefault(spec.Name)
+                ?? state.Placements.GetValueOrDefault(spec.Name)
+                ?? new PlacementRecord { ServiceName = spec.Name, Meta = ObjectMeta.New(now) });
+        }
+        return rows is null ? [] : Changes(state, rows, now);
+    }
+
+    /// <summary>A replaced task that reports late does not take the slot back.</summary>
+    private static PlacementRecord With(ServiceTask task, PlacementRecord row)
+    {
+        if (row.NodeOf(task.Slot) is not null
+            && task is not { Desired: <= TaskState.Complete, Status.State: TaskState.Running or TaskState.Complete })
+            return row;
+        var nodes = row.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - row.Nodes.Length)));
+        return row with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
+    }
+
+    private static IEnumerable<Change> Changes(
+        StateSnapshot state, SortedDictionary<string, PlacementRecord> rows, DateTimeOffset now)
+    {
+        var excess = state.Placements.Count - state.Services.Count - MaxRemoved;
+        foreach (var row in rows.Values)
+            if (state.Placements.GetValueOrDefault(row.Key) is not { } stored)
+            {
+                excess++;
+                yield return Change.Create(row);
+            }
+            else if (!stored.Nodes.SequenceEqual(row.Nodes) || now - stored.Meta.UpdatedAt > RefreshAfter)
+                yield return Change.Update(row with { Meta = row.Meta.Touched(now) });
+        if (excess <= 0)
+            yield break;
+        foreach (var row in state.Placements.Values
+            .Where(row => !rows.ContainsKey(row.Key) && state.ServiceNamed(row.ServiceName) is null)
+            .OrderBy(row => row.Meta.UpdatedAt).Take(excess))
+            yield return Change.Delete(row);
+    }
+}
