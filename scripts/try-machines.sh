@@ -7,7 +7,8 @@
 #
 # KEEP=1 leaves the machines running for `scripts/vm ssh`.
 set -euo pipefail
-new=${1:+$(realpath -e "$1")} old=${2:+$(realpath -e "$2")}
+new=${1:+$(realpath -e "$1")}
+old=${2:+$(realpath -e "$2")}
 cd "$(dirname "$0")/.."
 released=e38a8a5 patience=300
 
