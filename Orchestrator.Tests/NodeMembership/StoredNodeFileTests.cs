@@ -1,5 +1,4 @@
 using Orchestrator.Configuration;
-using Orchestrator.NodeMembership;
 
 namespace Orchestrator.Tests.NodeMembership;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using Orchestrator.Configuration;
-using Orchestrator.NodeMembership;
 using Orchestrator.Roles;
 
 namespace Orchestrator.Tests.Roles;
