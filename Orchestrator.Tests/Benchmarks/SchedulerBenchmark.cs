@@ -74,11 +74,13 @@ internal sealed class SchedulerBenchmark
         Figures.Median([.. Enumerable.Range(0, Rounds).Select(_ => Measure(nodes, tasks, shape))]);
 
     /// <summary>Placements a second.</summary>
-    internal static double Measure(int nodes, int tasks, Func<ServiceSpec, int, ServiceSpec> shape)
+    /// <param name="cleanup">how the garbage of the setup is collected</param>
+    internal static double Measure(
+        int nodes, int tasks, Func<ServiceSpec, int, ServiceSpec> shape, GCCollectionMode cleanup = GCCollectionMode.Forced)
     {
         (nodes, tasks) = (BenchmarkSize.Of(nodes, smoke: 10), BenchmarkSize.Of(tasks, smoke: 200));
         var content = new SchedulerContent(nodes, tasks, shape);
-        GC.Collect();
+        GC.Collect(GC.MaxGeneration, cleanup, blocking: true, compacting: cleanup == GCCollectionMode.Aggressive);
         return tasks / content.PlaceAll().TotalSeconds;
     }
 

@@ -108,10 +108,14 @@ public sealed class Scheduler
     /// <param name="tasks">those of a service together; brought into the order of revisions and slots</param>
     private static List<TaskGroup> GroupsOf(ServiceTask[] tasks, StateSnapshot state)
     {
-        var groups = new List<TaskGroup>();
+        // A growing list would leave large arrays behind, which only a full collection frees.
+        var services = 0;
+        for (var at = 0; at < tasks.Length; at = EndOf(tasks, at, AreOfOneService))
+            services++;
+        var groups = new List<TaskGroup>(services);
         for (int start = 0, end; start < tasks.Length; start = end)
         {
-            end = EndOf(tasks, start, static (a, b) => a.ServiceId == b.ServiceId);
+            end = EndOf(tasks, start, AreOfOneService);
             if (end - start > 1)
                 Array.Sort(tasks, start, end - start, BySlot);
             for (int from = start, to; from < end; from = to)
@@ -156,6 +160,8 @@ public sealed class Scheduler
         for (var at = 0; at < places.Length; at++)
             groups[places[at]] = sorted[at];
     }
+
+    private static bool AreOfOneService(ServiceTask a, ServiceTask b) => a.ServiceId == b.ServiceId;
 
     private static int EndOf(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> areAlike)
     {
