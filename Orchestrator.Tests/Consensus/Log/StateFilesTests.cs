@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Consensus.Log;
 
@@ -53,6 +56,26 @@ public sealed class StateFilesTests
         Assert.That(OtherProcessGetsLock(), Is.True);
         DirectoryLock.Acquire(_directory.Path).Dispose();
     }
+
+    [Test]
+    public void A_lock_is_released_although_a_forked_child_shares_its_descriptor()
+    {
+        const int duplicateWithCloseOnExec = 1030;
+        var path = Path.Combine(_directory.Path, DataFiles.Lock);
+        using var held = DirectoryLock.Acquire(_directory.Path);
+        var link = Directory.GetFileSystemEntries("/proc/self/fd").Single(entry => new FileInfo(entry).LinkTarget == path);
+        var descriptor = int.Parse(Path.GetFileName(link), CultureInfo.InvariantCulture);
+        using var inherited = new SafeFileHandle(Control(descriptor, duplicateWithCloseOnExec, 0), ownsHandle: true);
+        Assert.That(inherited.IsInvalid, Is.False);
+
+        held.Dispose();
+
+        Assert.That(OtherProcessGetsLock(), Is.True);
+    }
+
+    [DllImport("libc", EntryPoint = "fcntl")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
+    private static extern int Control(int descriptor, int command, int argument);
 
     private bool OtherProcessGetsLock()
     {

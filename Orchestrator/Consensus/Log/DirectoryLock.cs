@@ -32,7 +32,13 @@ public sealed class DirectoryLock : IDisposable
         return new DirectoryLock(file);
     }
 
-    public void Dispose() => _file.Dispose();
+    /// <summary>Closing is not enough: a child that is starting shares the descriptor until it calls exec.</summary>
+    public void Dispose()
+    {
+        if (!_file.IsClosed)
+            _ = LibC.FLock(_file, LibC.Unlock);
+        _file.Dispose();
+    }
 
     private static void WriteHolder(SafeFileHandle file)
     {

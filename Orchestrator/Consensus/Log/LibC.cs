@@ -15,6 +15,7 @@ internal static partial class LibC
 
     public const int LockExclusive = 2;
     public const int LockNonBlocking = 4;
+    public const int Unlock = 8;
 
     public const int ErrorInterrupted = 4;
     public const int ErrorWouldBlock = 11;
