@@ -8,6 +8,7 @@ namespace Orchestrator.Runtime.Processes;
 internal sealed class CgroupHost
 {
     private const string Parent = "swarmnet";
+    private const int Writable = 2; // W_OK
     private static readonly string[] Wanted = ["memory", "cpu", "cpuacct", "pids"];
 
     private readonly ImmutableArray<string> _bases;
@@ -77,8 +78,9 @@ internal sealed class CgroupHost
     {
         try
         {
+            // The directory may exist already, left by a daemon that ran as root.
             Directory.CreateDirectory(directory);
-            return true;
+            return Native.Access(directory, Writable) == 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
