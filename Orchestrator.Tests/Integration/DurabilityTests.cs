@@ -74,7 +74,7 @@ internal sealed class DurabilityTests
             Assert.That((string?)container["Args"]![0], Is.EqualTo(name), "the whole service is there");
         }
         var acknowledged = ledger.MustExist.Count + ledger.MustNotExist.Count;
-        if (kill % 20 != 0)
+        if (kill % 20 != 0 && kill != Kills / 2)
             return 0;
         foreach (var name in names.Keys)
             (await api.DeleteAsync($"/services/{name}")).Succeeded();
