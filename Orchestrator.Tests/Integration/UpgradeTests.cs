@@ -72,13 +72,16 @@ internal sealed class UpgradeTests(string release)
     public async Task A_host_of_the_old_version_is_a_worker_of_a_newer_cluster_but_no_manager()
     {
         await using var manager = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "new1" });
-        var address = await manager.InitAsync();
+        var address = await manager.InitAsync(spec: SlowHeartbeats());
         var tokens = (await manager.Api.ReadAsync("/swarm"))["JoinTokens"]!;
         await using var old = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "old1", Program = _released });
         var refused = await TryJoinAsync(old, (string)tokens["Manager"]!, address);
         Assert.That(refused.ExitCode, Is.Not.Zero);
         Assert.That(refused.Errors, Does.Contain("install version"), refused.ToString());
         (await TryJoinAsync(old, (string)tokens["Worker"]!, address)).Succeeded();
+        // A join returns before the node has its session.
+        await Eventually.Get("two ready nodes", () => manager.Api.ReadAsync("/nodes"),
+            nodes => nodes.AsArray().Count(node => (string?)node!["Status"]!["State"] == "ready") == 2);
         await manager.Api.CreateAsync(ServiceSpecs.Web("web", 4));
         var running = await manager.Api.WaitRunningAsync("web", 4);
         Assert.That(running.Select(task => task.NodeId).Distinct().Count(), Is.EqualTo(2));
@@ -86,6 +89,9 @@ internal sealed class UpgradeTests(string release)
         await Eventually.Get($"statistics of {measured} tasks", () => manager.Api.ReadAsync("/swarmnet/v1/usage"),
             usage => usage["Tasks"]!.AsArray().Count(task => (long?)task!["Use"]?["MemoryBytes"] > 0) == measured);
     }
+
+    /// <summary>A host that starts slowly on a busy machine is not lost: its tasks stay where they are.</summary>
+    private static JsonObject SlowHeartbeats() => new() { ["Dispatcher"] = new JsonObject { ["HeartbeatPeriod"] = 30_000_000_000 } };
 
     private static string NameOf(DaemonProcess host) => host.Hostname;
 
@@ -113,9 +119,7 @@ internal sealed class UpgradeTests(string release)
                 MoreArguments = ["--raft-snapshot-entries", $"{SnapshotEntries}"],
             }));
         await Task.WhenAll(_managers.Concat(_workers).Select(host => host.StartAgainAsync()));
-        // A host that starts slowly on a busy machine is not lost: its tasks stay where they are.
-        var patient = new JsonObject { ["Dispatcher"] = new JsonObject { ["HeartbeatPeriod"] = 30_000_000_000 } };
-        var address = await _managers[0].InitAsync(spec: patient);
+        var address = await _managers[0].InitAsync(spec: SlowHeartbeats());
         var tokens = (await _managers[0].Api.ReadAsync("/swarm"))["JoinTokens"]!;
         foreach (var manager in _managers.Skip(1))
             (await TryJoinAsync(manager, (string)tokens["Manager"]!, address)).Succeeded();
