@@ -20,6 +20,14 @@ public sealed class RouterStateTests
     }
 
     [Test]
+    public void A_packet_that_misses_the_map_of_tasks_is_dropped_but_a_port_without_tasks_is_left_to_be_refused()
+    {
+        Assert.That(RulesOf(TaskOf("one", "after", "10.0.2.5"), TaskOf("two", "after", "10.0.2.6")),
+            Does.EndWith("}\nmeta nfproto ipv4 meta l4proto tcp drop").And.Not.Contain("ipv6"));
+        Assert.That(RulesOf(), Is.Empty);
+    }
+
+    [Test]
     public void An_address_that_a_task_had_here_leads_to_others_of_its_service_until_it_is_given_anew()
     {
         RoutedTask[] staying = [Here("web", "10.0.2.5"), Here("shop", "10.0.2.6")];
@@ -39,7 +47,7 @@ public sealed class RouterStateTests
         {
             var state = RouterState.Of(view, [], [], hasIpv6: true);
             return state.Elements.Where(element => element.Set == "inet sn former4")
-                .Select(element => $"{element.Key}: {state.Chains[element.Value["goto ".Length..]]}");
+                .Select(element => $"{element.Key}: {state.Chains[element.Value["goto ".Length..]].Split('\n')[0]}");
         }
     }
 

@@ -132,7 +132,7 @@ internal sealed record RouterState(
                 var family = Family(address);
                 var chain = $"vip_{address}".Replace(':', '-');
                 var own = targets.Where(target => Family(target) == family).Select(target => $"{target}").ToArray();
-                Chains[chain] = own.Length == 0 ? "" : $"dnat {Protocol(address)} to " + (service.BySource
+                Chains[chain] = own.Length == 0 ? "" : Dnat("", Protocol(address), service.BySource
                     ? Rotation.BySource(own, Protocol(address))
                     : Rotation.InTurn(own, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
@@ -185,8 +185,8 @@ internal sealed record RouterState(
         foreach (var targets in serving.SelectMany(EntriesOf).GroupBy(Family))
         {
             var chain = $"former_{former.Key}_{targets.Key}";
-            Chains[chain] = $"dnat {Protocol(targets.First())} to "
-                + Rotation.InTurn([.. targets.Select(target => $"{target}")], $"{self} {chain}");
+            Chains[chain] = Dnat("", Protocol(targets.First()),
+                Rotation.InTurn([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
             foreach (var address in former.Where(address => Family(address) == targets.Key))
                 Elements.Add(new RuleElement($"inet sn former{targets.Key}", $"{address}", $"goto {chain}"));
         }
@@ -214,8 +214,15 @@ internal sealed record RouterState(
         // One address and its port are no value of a map, and are written otherwise.
         if (targets.Length == 1)
             to = $"numgen inc mod 1 map {{ 0 : {to} }}";
-        return $"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} dnat {ip} to {to}";
+        return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
     }
+
+    /// <summary>
+    /// A packet that is in the chain while a transaction replaces it still runs the old rule, but finds that rule's map
+    /// empty. It would then be refused. Dropping it makes the client retransmit instead.
+    /// </summary>
+    /// <param name="match">empty, or conditions with a trailing space</param>
+    private static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
 
     /// <summary>A task that was made before its service changed may listen elsewhere, or not at all.</summary>
     private static uint TargetOf(RoutedTask task, PortConfig port) => (task.Ports.FirstOrDefault(
