@@ -99,8 +99,9 @@ public sealed record DaemonOptions
 
     /// <summary>
     /// Changes after which a manager's log is replaced by a snapshot; a tenth of them stays for managers that lag.
+    /// Null: the cluster's snapshot interval applies.
     /// </summary>
-    public int RaftSnapshotEntries { get; init; } = RaftNodeOptions.DefaultSnapshotEntries;
+    public int? RaftSnapshotEntries { get; init; }
 
     /// <param name="machineName">the host's own name, when none is set</param>
     /// <exception cref="OptionException">a value cannot be used</exception>
@@ -135,8 +136,7 @@ public sealed record DaemonOptions
                 ?? defaults.LogFormat,
             RaftHeartbeat = Parse(sources, "raft-heartbeat", OptionValues.Duration) ?? defaults.RaftHeartbeat,
             RaftElection = Parse(sources, "raft-election", OptionValues.Duration) ?? defaults.RaftElection,
-            RaftSnapshotEntries = Parse(sources, "raft-snapshot-entries", OptionValues.SnapshotEntries)
-                ?? defaults.RaftSnapshotEntries,
+            RaftSnapshotEntries = Parse(sources, "raft-snapshot-entries", OptionValues.SnapshotEntries),
         };
         options.CheckRaft();
         if (options.TlsCertificate is null != options.TlsKey is null)
@@ -152,8 +152,8 @@ public sealed record DaemonOptions
         Address = address,
         Heartbeat = RaftHeartbeat,
         Election = RaftElection,
-        SnapshotEntries = RaftSnapshotEntries,
-        KeptEntries = RaftSnapshotEntries / 10,
+        SnapshotEntries = RaftSnapshotEntries ?? RaftNodeOptions.DefaultSnapshotEntries,
+        KeptEntries = (RaftSnapshotEntries ?? RaftNodeOptions.DefaultSnapshotEntries) / 10,
     };
 
     /// <summary>The two settings must fit together, also on a host that is not a manager yet.</summary>

@@ -54,6 +54,11 @@ public sealed record RaftNodeOptions
     /// <summary>Entries after which a snapshot is taken.</summary>
     public int SnapshotEntries { get; init; } = DefaultSnapshotEntries;
 
+    /// <summary>
+    /// Replaces <see cref="SnapshotEntries"/> while it returns a value. Called on the node's loop: it must not block.
+    /// </summary>
+    public Func<ulong?> SnapshotEntriesOverride { get; init; } = static () => null;
+
     /// <summary>Bytes of commands after which a snapshot is taken, even after fewer entries.</summary>
     public long SnapshotBytes { get; init; } = 64 * 1024 * 1024;
 

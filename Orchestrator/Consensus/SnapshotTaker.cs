@@ -35,8 +35,10 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
 
     private bool IsDue => !_isUnderWay
         && (_isWanted
-            || ((_entries >= options.SnapshotEntries || _bytes >= options.SnapshotBytes) && IsWorthIt)
+            || (((ulong)_entries >= Interval || _bytes >= options.SnapshotBytes) && IsWorthIt)
             || (_entries > 0 && disk.HasOldKeys && _forKey < MostForKey));
+
+    private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
 
     private bool IsWorthIt => _stateBytes <= SmallState || _bytes >= _stateBytes / PartOfState;
 

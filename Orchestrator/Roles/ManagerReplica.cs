@@ -46,6 +46,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             });
         var raft = context.Options.RaftOf(
             new DataPaths(context.Options.DataDirectory).Log, identity.Current.NodeId, address);
+        if (context.Options.RaftSnapshotEntries is null)
+            raft = raft with { SnapshotEntriesOverride = () => store.Current.Cluster?.Spec.SnapshotInterval };
         Node = RaftNode.Open(
             raft,
             new RaftContext(store, context.Logging.CreateLogger<RaftNode>(), context.Time)
