@@ -22,6 +22,9 @@ internal sealed class LoadedClusterTests(Client client)
         await _cluster.CreateBusyWebAsync("web", "--publish", "80", "--replicas", $"{Replicas}", "--update-parallelism", "5");
         await _cluster.Api.WaitRunningAsync("web", Replicas);
         _port = (int)(await _cluster.Api.ReadAsync("/services/web"))["Endpoint"]!["Ports"]![0]!["PublishedPort"]!;
+        // A host's routes follow the tasks' states with a short delay.
+        for (var host = 1; host <= 3; host++)
+            await _cluster.Lab.Client.WaitAnswerAsync(_cluster.Lab.Address(host), _port);
     }
 
     [OneTimeTearDown]

@@ -46,19 +46,26 @@ internal sealed partial class OverlayLossTests
         await WebAsync("web", 4, "--update-parallelism", "2");
         await using var load = LoadOn(1, 2, 3);
         await load.AnsweredMoreAsync(100);
-        (await _cluster.Manager.SwarmnetAsync("service", "update", "--quiet", "--env-add", "MORE=1", "web")).Succeeded();
+        var steps = new List<string>();
+        await StepAsync("service", "update", "--quiet", "--env-add", "MORE=1", "web");
         await load.AnsweredMoreAsync(100);
-        (await _cluster.Manager.SwarmnetAsync("service", "scale", "web=2")).Succeeded();
+        await StepAsync("service", "scale", "web=2");
         await load.AnsweredMoreAsync(100);
         var host = await HostOfAsync((await _cluster.Api.WaitRunningAsync("web", 2))[0]);
-        (await _cluster.Manager.SwarmnetAsync("node", "update", "--availability", "drain", $"host{host}")).Succeeded();
+        await StepAsync("node", "update", "--availability", "drain", $"host{host}");
         await Eventually.Get("two tasks elsewhere", () => _cluster.ContainersAsync(host), left => left.IsEmpty);
         await _cluster.Api.WaitRunningAsync("web", 2);
         await load.AnsweredMoreAsync(100);
-        (await _cluster.Manager.SwarmnetAsync("node", "update", "--availability", "active", $"host{host}")).Succeeded();
+        await StepAsync("node", "update", "--availability", "active", $"host{host}");
         var result = await load.EndAsync();
         await TestContext.Out.WriteLineAsync($"{result.Count} requests");
-        Assert.That(result.Failures, Is.Empty);
+        Assert.That(result.Failures, Is.Empty, string.Join("; ", steps));
+
+        async Task StepAsync(params string[] command)
+        {
+            steps.Add($"{TimeProvider.System.GetUtcNow():HH:mm:ss.fff}Z {string.Join(' ', command)}");
+            (await _cluster.Manager.SwarmnetAsync(command)).Succeeded();
+        }
     }
 
     [Test]
