@@ -52,7 +52,7 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
   done
   filters[$1]="(${any:1})$before"
 }
-lane alone OverlayLossTests LoadedClusterTests
+lane alone OverlayLossTests LoadedClusterTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
 lane applications Integration.ApplicationTests ComposeFilesLabTests OldestEngineTests
@@ -112,7 +112,7 @@ run_all() {
   { run networks; run upgrades; } &
   run applications
   wait
-  # These tests count single lost requests, so they need a quiet machine.
+  # These tests count single lost requests or use the default timeouts, so they need a quiet machine.
   run alone
 }
 
@@ -141,12 +141,16 @@ report() {
   while read -r name; do
     echo "$name failed; full output: $results/$name.txt"
     if (($(count failed "$name"))); then
-      awk '/^  (Passed|Skipped|Failed) /{ show = /^  Failed /; lines = 0 } show && lines++ < 40' "$results/$name.txt"
+      awk '/^  (Passed|Skipped|Failed) /{ show = /^  Failed /; lines = 0 } show && lines++ < 25' "$results/$name.txt" |
+        cut -c -400
     else # lint, a script or a crashed test host counts as one failure
       tail -n 40 "$results/$name.txt"
       failed=$((failed + 1))
     fi
   done <$results/failed-steps
+  # Repeated last, for readers who get only the end of the output.
+  sed 's/^/failed step: /' $results/failed-steps
+  grep -h -A2 '^  Failed .*\]$' $results/*.txt | grep -v '^  Error Message:$\|^--$' | cut -c -200 || true
   if [[ ${SWARMNET_TEST_STRICT:-} == 1 ]] && ((skipped)); then
     echo "SWARMNET_TEST_STRICT=1: skipped tests count as failed"
     failed=$((failed + skipped)) skipped=0
