@@ -28,14 +28,14 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
             return new ApiAddress(text, "swarmnet.localhost");
         if (text.StartsWith(Tcp, StringComparison.Ordinal))
             return new ApiAddress(null, ParseAuthority(text[Tcp.Length..].TrimEnd('/')));
-        throw new FormatException($"\"{text}\" is not an address: write unix:///path/to.sock or tcp://host:port");
+        throw new FormatException($"\"{text}\" is not a valid address: use unix:///path/to.sock or tcp://host:port");
     }
 
     private static string ParseAuthority(string text)
     {
         var colon = text.LastIndexOf(':');
         if (colon <= 0)
-            throw new FormatException($"\"{Tcp}{text}\" lacks a port: write tcp://host:port");
+            throw new FormatException($"\"{Tcp}{text}\" has no port: use tcp://host:port");
         var port = PublishSyntax.ParsePort(text[(colon + 1)..]);
         return string.Create(CultureInfo.InvariantCulture, $"{text[..colon]}:{port}");
     }

@@ -152,7 +152,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     {
         OperationCanceledException { InnerException: TimeoutException } => ApiConnection.NotAccepting(address),
         OperationCanceledException when !caller.IsCancellationRequested => ApiConnection.Explain(
-            address, new TimeoutException($"the daemon did not answer within {Timeout.TotalSeconds:0} seconds")),
+            address, new TimeoutException($"the daemon did not respond within {Timeout.TotalSeconds:0} seconds")),
         HttpRequestException or IOException => ApiConnection.Explain(address, error),
         _ => null,
     };
@@ -166,8 +166,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         {
             length += count;
             if (length > MaxBody)
-                throw new CliException(ExitCode.Failed, $"the answer is larger than {MaxBody >> 20} MiB", null,
-                    "Narrow it with --filter.");
+                throw new CliException(ExitCode.Failed, $"the response is larger than {MaxBody >> 20} MiB", null,
+                    "Narrow the request with --filter.");
             if (length == buffer.Length)
                 Array.Resize(ref buffer, buffer.Length * 2);
         }
@@ -188,9 +188,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
 
     private CliException NotUnderstood(JsonException error) => new(
         ExitCode.Failed,
-        "the daemon's answer makes no sense",
+        "cannot parse the daemon's response",
         $"at {address}: {error.Message}",
-        "Is it a swarmnet daemon of about this version? Compare: swarmnet version");
+        "Check that this is a swarmnet daemon of a compatible version: swarmnet version");
 
     public void Dispose()
     {

@@ -50,7 +50,7 @@ internal static class ApiConnection
                 ExitCode.Unreachable,
                 "permission denied on the daemon's socket",
                 $"at {address}",
-                "Run it as root (sudo swarmnet …), or give your group access to the socket."),
+                "Run the command as root (sudo swarmnet …), or give your group access to the socket."),
             SocketError.ConnectionRefused or SocketError.AddressNotAvailable or SocketError.HostNotFound
                 or SocketError.NetworkUnreachable or SocketError.HostUnreachable =>
                     NotRunning(address, ReasonOf(address, cause)),
@@ -65,7 +65,7 @@ internal static class ApiConnection
         Silent(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
 
     private static CliException Silent(ApiAddress address, string what) => new(
-        ExitCode.NotConverged, what, $"at {address}", "Look at the daemon's log: journalctl -u swarmnet");
+        ExitCode.NotConverged, what, $"at {address}", "Check the daemon's log: journalctl -u swarmnet");
 
     /// <summary>A missing socket file comes as "cannot assign requested address".</summary>
     private static string ReasonOf(ApiAddress address, SocketException cause) =>
@@ -77,5 +77,5 @@ internal static class ApiConnection
         "cannot reach the swarmnet daemon: is it running?",
         $"at {address}: {reason}",
         "Start it with \"systemctl start swarmnet\" or \"swarmnet daemon\",\n"
-        + $"or name another one with -H unix:///path.sock, -H tcp://host:port or {ApiAddress.Variable}.");
+        + $"or select another daemon with -H unix:///path.sock, -H tcp://host:port or {ApiAddress.Variable}.");
 }

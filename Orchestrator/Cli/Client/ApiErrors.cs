@@ -7,14 +7,14 @@ namespace Orchestrator.Cli.Client;
 /// <summary>Maps an error response to an exit code and a hint, by its status and error code.</summary>
 internal static class ApiErrors
 {
-    private const string ForceLeave = "If that is what you want: swarmnet leave --force";
+    private const string ForceLeave = "To leave anyway: swarmnet leave --force";
 
     public static CliException From(HttpStatusCode status, ReadOnlySpan<byte> body, string where)
     {
         var error = Parse(body);
         var message = error?.Message?.Trim() is { Length: > 0 } text
             ? text
-            : $"the daemon answered {(int)status} without a reason";
+            : $"the daemon returned status {(int)status} without an error message";
         var code = error?.Code ?? LegacyErrors.CodeOf((int)status, message);
         return new CliException(ExitCodeOf(status, code), message, where, HintOf(code))
         {
@@ -57,12 +57,12 @@ internal static class ApiErrors
 
     private static string? HintOf(string code) => code switch
     {
-        ErrorCodes.AlreadyInCluster => "With this command it is: swarmnet leave",
+        ErrorCodes.AlreadyInCluster => "To leave the current cluster: swarmnet leave",
         ErrorCodes.LastManagerCannotLeave => ForceLeave,
-        ErrorCodes.ManagerCannotLeave => $"Make it a worker first: swarmnet node demote self\n{ForceLeave}",
-        ErrorCodes.VersionConflict => "Someone changed it at the same moment: run the command again.",
-        ErrorCodes.NoLeader => "Bring a majority of the managers back, then run the command again.",
-        ErrorCodes.NotManager => "Run it on a manager.",
+        ErrorCodes.ManagerCannotLeave => $"Demote this node first: swarmnet node demote self\n{ForceLeave}",
+        ErrorCodes.VersionConflict => "The object was modified concurrently: run the command again.",
+        ErrorCodes.NoLeader => "Restore quorum (a majority of the managers), then run the command again.",
+        ErrorCodes.NotManager => "Run the command on a manager.",
         ErrorCodes.NotInCluster => "Start a cluster with \"swarmnet init\",\n"
             + "or join one with \"swarmnet join --token TOKEN HOST:PORT\".",
         _ => null,

@@ -13,6 +13,7 @@ internal static class Confirmation
         if (answer is null)
             run.Error.WriteLine();
         if (answer is not ("y" or "yes"))
-            throw new CliException(ExitCode.Failed, "nothing was done", null, "Say yes, or give --force.");
+            throw new CliException(
+                ExitCode.Failed, "canceled: nothing was changed", null, "Answer yes, or use --force.");
     }
 }

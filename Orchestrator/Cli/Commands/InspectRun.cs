@@ -10,7 +10,8 @@ internal static class InspectRun
     /// <param name="template">an example for <c>--format</c></param>
     public static IEnumerable<Option> Flags(string template) =>
     [
-        Flag.Format($"json, or a template like '{template}'", "-f"), Flag.Switch("--pretty", "Print for people"),
+        Flag.Format($"json, or a template like '{template}'", "-f"),
+        Flag.Switch("--pretty", "Print in a human-readable format"),
     ];
 
     public static async Task<int> ShowAsync<T>(Invocation run, Func<string, Task<ApiDocument<T>>> get, Action<T> pretty)
@@ -18,7 +19,7 @@ internal static class InspectRun
         var found = new List<ApiDocument<T>>();
         var isPretty = run.IsOn("--pretty");
         if (isPretty && run.Has("--format"))
-            throw CliException.Usage("--pretty and --format exclude each other");
+            throw CliException.Usage("--pretty and --format cannot be used together");
         var exitCode = await BatchRun.EachAsync(run, async name => found.Add(await get(name)));
         if (isPretty)
             foreach (var document in found)

@@ -32,7 +32,8 @@ internal static class NameSearch
         return id.Length > 0
             ? id
             : throw new CliException(
-                ExitCode.Unreachable, "this host is in no cluster, so \"self\" is no node", $"at {run.Address}",
+                ExitCode.Unreachable, "this host is not in a cluster, so \"self\" does not refer to a node",
+                $"at {run.Address}",
                 "Start a cluster with \"swarmnet init\", or join one with \"swarmnet join\".");
     }
 

@@ -6,7 +6,7 @@ internal static class CompletionCommand
 {
     public static CliCommand Build() => new(
         "completion",
-        "Print a script that lets a shell complete commands, flags, and the names of services and nodes.", RunAsync)
+        "Print a shell completion script for commands, flags, and service and node names.", RunAsync)
     {
         Examples =
         [

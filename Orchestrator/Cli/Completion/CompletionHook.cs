@@ -9,7 +9,7 @@ internal static class CompletionHook
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    public static CliCommand Build() => new(CompletionScripts.Hook, "Answer a completion script.", RunAsync)
+    public static CliCommand Build() => new(CompletionScripts.Hook, "Print completion candidates.", RunAsync)
     {
         Usage = "-- [WORD...]",
         MaxArguments = CliCommand.Unlimited,

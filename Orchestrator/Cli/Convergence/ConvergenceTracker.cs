@@ -33,7 +33,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
     {
         _settledSince = progress.IsSettled ? _settledSince ?? now : null;
         if (service.FirstDue is { } due)
-            return new Verdict(VerdictKind.Converged, $"it runs for the first time at {due.UtcDateTime:u}");
+            return new Verdict(VerdictKind.Converged, $"the first run is scheduled for {due.UtcDateTime:u}");
         if (service.Outcome.Length > 0)
             return OfJob(service);
         return service.UpdateState switch
@@ -53,7 +53,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
     {
         "open" => new Verdict(VerdictKind.Waiting),
         "complete" => new Verdict(VerdictKind.Converged),
-        var end => new Verdict(VerdictKind.Ended, $"its run {end}: {service.OutcomeMessage}"),
+        var end => new Verdict(VerdictKind.Ended, $"the job run {end}: {service.OutcomeMessage}"),
     };
 
     private Verdict Verify(ServiceProgress progress, DateTimeOffset now)
@@ -65,6 +65,6 @@ internal sealed class ConvergenceTracker(bool isRollback)
         return progress.Failed == 0
             ? new Verdict(VerdictKind.Converged)
             : new Verdict(VerdictKind.Ended, $"{progress.Failed} of {progress.Total} tasks failed and will not be "
-                + "started again: its restart policy wants no more attempts");
+                + "restarted: the restart policy allows no more attempts");
     }
 }

@@ -25,8 +25,8 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
             var name = _lastSeen?.Name ?? service;
-            run.Error.WriteLine("Watching stopped. The service goes on in the background.");
-            run.Error.WriteLine($"See how it is: swarmnet service ps {name}");
+            run.Error.WriteLine("Stopped watching. The operation continues in the background.");
+            run.Error.WriteLine($"Check progress: swarmnet service ps {name}");
             return ExitCode.Interrupted;
         }
         catch (OperationCanceledException)
@@ -61,8 +61,8 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         var next = verdict.Kind switch
         {
             VerdictKind.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
-            VerdictKind.Ended => $"See what they said: swarmnet service logs {service.Name}",
-            _ => $"See why: swarmnet service ps {service.Name}\nGo back: swarmnet service rollback {service.Name}",
+            VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}",
+            _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
         };
         return new CliException(ExitCode.NotConverged, what, Reasons(progress), next);
     }
@@ -71,12 +71,12 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
     {
         var name = _lastSeen?.Name ?? service;
         var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
-        var count = _lastProgress is { } progress ? $": {progress.Done} of {progress.Total} tasks are there" : "";
+        var count = _lastProgress is { } progress ? $": {progress.Done} of {progress.Total} tasks converged" : "";
         return new CliException(
             ExitCode.NotConverged,
             $"service {name} has not converged within {time}{count}",
             _lastProgress is null ? null : Reasons(_lastProgress),
-            $"It goes on in the background. See: swarmnet service ps {name}");
+            $"The operation continues in the background. See: swarmnet service ps {name}");
     }
 
     /// <summary>What is in the way, each reason once.</summary>

@@ -42,7 +42,7 @@ internal static class ProgressLines
     private static string? Closing(Observation service, ServiceProgress progress, Verdict verdict) =>
         verdict.Kind switch
     {
-        VerdictKind.Verifying => "verify: waiting to see that it stays so",
+        VerdictKind.Verifying => "verify: waiting to confirm that tasks are stable",
         VerdictKind.Converged when verdict.Message.Length > 0 => verdict.Message,
         VerdictKind.Converged when progress.HasRunning || progress.Total == 0 =>
             $"verify: service {service.Name} converged",

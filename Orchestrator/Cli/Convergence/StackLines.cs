@@ -34,9 +34,9 @@ internal static class StackLines
             ? $"{seen.Name}: {verdict.Message}"
             : $"{seen.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
             {
-                VerdictKind.Verifying => ", waiting to see that it stays so",
+                VerdictKind.Verifying => ", waiting to confirm that tasks are stable",
                 VerdictKind.Converged => seen.IsJob ? " completed" : ", converged",
-                _ when seen.UpdateState == "rollback_started" => $", goes back: {seen.UpdateMessage}",
+                _ when seen.UpdateState == "rollback_started" => $", rolling back: {seen.UpdateMessage}",
                 _ when seen.IsHeld => $", {seen.UpdateMessage}",
                 _ => "",
             });

@@ -29,8 +29,8 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
-            run.Error.WriteLine("Watching stopped. The stack goes on in the background.");
-            run.Error.WriteLine($"See how it is: swarmnet stack ps {stack}");
+            run.Error.WriteLine("Stopped watching. The deployment continues in the background.");
+            run.Error.WriteLine($"Check progress: swarmnet stack ps {stack}");
             return ExitCode.Interrupted;
         }
         catch (OperationCanceledException)
@@ -48,7 +48,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             var seen = (await reader.ReadAllAsync(label, ct))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             if (trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name)) is { } gone)
-                throw new CliException(ExitCode.NotFound, $"service {gone} was removed meanwhile");
+                throw new CliException(ExitCode.NotFound, $"service {gone} was removed during the deployment");
             _last = [.. trackers.Select(pair => Judge(seen[pair.Key], pair.Value))];
             printer?.Show(_last);
             if (_last.Any(service => service.IsOver))
@@ -82,13 +82,13 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
         var missing = _last.Where(service => !service.IsConverged).ToList();
-        var count = _last.Count == 0 ? "" : $": {_last.Count - missing.Count} of {_last.Count} services are there";
+        var count = _last.Count == 0 ? "" : $": {_last.Count - missing.Count} of {_last.Count} services converged";
         return new CliException(
             ExitCode.NotConverged, $"stack {stack} has not converged within {time}{count}",
             string.Join('\n', missing.Select(service =>
                 $"{service.Seen.Name}: {service.Progress.Done} of {service.Progress.Total} tasks"
                 + (ConvergenceWatcher.Reasons(service.Progress) is { } why ? $"\n  {why.Replace("\n", "\n  ",
                     StringComparison.Ordinal)}" : ""))),
-            $"It goes on in the background. See: swarmnet stack ps {stack}");
+            $"The deployment continues in the background. See: swarmnet stack ps {stack}");
     }
 }

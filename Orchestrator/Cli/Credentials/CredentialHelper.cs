@@ -23,7 +23,7 @@ internal static class CredentialHelper
         using var process = Start(program, action);
         var answer = await ProgramAnswer.OfAsync(process, input, Patience, clock, ct)
             ?? throw new CliException(
-                ExitCode.Failed, $"{program} {action} did not end within {Patience.TotalSeconds:0} seconds");
+                ExitCode.Failed, $"{program} {action} did not finish within {Patience.TotalSeconds:0} seconds");
         return answer with { Output = answer.Output.Trim() };
     }
 
@@ -42,8 +42,8 @@ internal static class CredentialHelper
         catch (Win32Exception e)
         {
             throw new CliException(
-                ExitCode.Failed, $"cannot run {program}: {e.Message}", "docker's config.json keeps credentials with it",
-                "Install it, or take credsStore and credHelpers out of that file.");
+                ExitCode.Failed, $"cannot run {program}: {e.Message}", "credential helper in docker's config.json",
+                "Install it, or remove credsStore and credHelpers from that file.");
         }
     }
 }

@@ -87,7 +87,7 @@ internal sealed class CredentialStore(CliContext context)
         catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException)
         {
             // What it said may hold a secret: it is not repeated.
-            throw new CliException(ExitCode.Failed, $"docker-credential-{helper} get gave no Username and Secret");
+            throw new CliException(ExitCode.Failed, $"docker-credential-{helper} get returned no Username and Secret");
         }
     }
 }

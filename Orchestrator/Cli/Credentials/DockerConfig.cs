@@ -46,8 +46,8 @@ internal sealed class DockerConfig
         catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException)
         {
             throw new CliException(
-                ExitCode.Failed, $"{path} is no JSON object: {e.Message}", null,
-                "Repair it, or name another directory in DOCKER_CONFIG.");
+                ExitCode.Failed, $"{path} is not a JSON object: {e.Message}", null,
+                "Fix the file, or set DOCKER_CONFIG to another directory.");
         }
     }
 
@@ -130,7 +130,7 @@ internal sealed class DockerConfig
         return context.Variable("HOME") is { Length: > 0 } home
             ? System.IO.Path.Combine(home, ".docker")
             : throw new CliException(
-                ExitCode.Failed, "there is no place for credentials: neither DOCKER_CONFIG nor HOME is set");
+                ExitCode.Failed, "cannot locate the credentials file: neither DOCKER_CONFIG nor HOME is set");
     }
 
     /// <summary>People and older clients write a registry with a scheme, or a path behind it.</summary>
@@ -146,7 +146,7 @@ internal sealed class DockerConfig
             return (text[..colon], text[(colon + 1)..]);
         throw new CliException(
             ExitCode.Failed, $"the credentials of {server} in {Path} cannot be read", null,
-            $"Store them anew: swarmnet login {RegistryCredentials.HostOf(server)}");
+            $"Log in again: swarmnet login {RegistryCredentials.HostOf(server)}");
     }
 
     private static string? Text(JsonNode? node) =>

@@ -13,12 +13,12 @@ internal static class LogView
 
     public static Option[] Flags() =>
     [
-        Flag.Switch("--follow", "Go on with what is written from now on", "-f"),
+        Flag.Switch("--follow", "Keep streaming new log output", "-f"),
         Flag.Text("--tail", "Lines from the end of each task's log, or all (default all)", "number", "-n"),
-        Flag.Text("--since", "Only from then on: 10m, 2026-11-20T17:00:00Z or Unix seconds", "time"),
-        Flag.Text("--until", "Only up to then", "time"),
-        Flag.Text("--grep", "Of these lines only those with this text", "text"),
-        Flag.Text("--regex", "Of these lines only those that match; (?i) ignores the case", "pattern"),
+        Flag.Text("--since", "Show logs since this time: 10m, 2026-11-20T17:00:00Z or Unix seconds", "time"),
+        Flag.Text("--until", "Show logs up to this time", "time"),
+        Flag.Text("--grep", "Show only lines that contain this text (applied after --tail)", "text"),
+        Flag.Text("--regex", "Show only lines that match (applied after --tail); (?i) ignores case", "pattern"),
         Flag.Switch("--timestamps", "Print the time of each line", "-t"),
         Flag.Switch("--details", "Print the attributes that the log driver keeps"),
         Flag.Switch("--raw", "Print the lines as they are, without prefix"),
@@ -52,7 +52,7 @@ internal static class LogView
     public static LogSelection Selection(Invocation run)
     {
         if (run.IsOn("--follow") && run.Text("--until") is not null)
-            throw CliException.Usage("--follow and --until do not go together", null, "Leave out one of them.");
+            throw CliException.Usage("--follow and --until cannot be used together", null, "Remove one of them.");
         return new LogSelection(
             Follow: run.IsOn("--follow"),
             Since: Moment(run, "--since"),

@@ -19,7 +19,7 @@ internal static class TemplateFunctions
     {
         if (node is not CallNode { Function: var name } || Names.Contains(name))
             return;
-        var hint = char.IsUpper(name[0]) ? $"did you mean .{name}?" : $"known are {string.Join(", ", Names)}";
+        var hint = char.IsUpper(name[0]) ? $"did you mean .{name}?" : $"available: {string.Join(", ", Names)}";
         throw new TemplateException($"unknown function \"{name}\": {hint}", node.Position);
     }
 
@@ -27,7 +27,7 @@ internal static class TemplateFunctions
     {
         JsonNode? Argument(int i) => i < arguments.Count
             ? arguments[i]
-            : throw new TemplateException($"{call.Function} needs {i + 1} values or more", call.Position);
+            : throw new TemplateException($"{call.Function} needs {i + 1} or more arguments", call.Position);
         JsonNode? Last() => Argument(Math.Max(arguments.Count - 1, 0));
         string Text(int i) => TemplateValues.ToText(Argument(i));
 
@@ -62,12 +62,12 @@ internal static class TemplateFunctions
         JsonArray list when int.TryParse(key, CultureInfo.InvariantCulture, out var i) && i >= 0 && i < list.Count =>
             list[i],
         JsonArray list => throw new TemplateException(
-            $"index {key} is not one of {list.Count} elements", position),
+            $"index {key} is out of range for a list of {list.Count} elements", position),
         _ => null,
     };
 
     private static string Truncate(string text, string length, int position) =>
         int.TryParse(length, CultureInfo.InvariantCulture, out var count) && count >= 0
             ? text[..Math.Min(count, text.Length)]
-            : throw new TemplateException("truncate needs a text and a number", position);
+            : throw new TemplateException("truncate needs a string and a number", position);
 }

@@ -127,7 +127,7 @@ public static class SampleWeb
     {
         "/healthz" => ("200 OK", "ok\n"),
         "/" => ("200 OK", $"Hello from {Environment.MachineName} task {TaskName()}\n"),
-        _ => ("404 Not Found", "there is / and /healthz\n"),
+        _ => ("404 Not Found", "not found: try / or /healthz\n"),
     };
 
     private static string TaskName() =>

@@ -19,7 +19,7 @@ internal static class ClusterBackup
         [
             Passphrase.Flag,
             Flag.Switch("--force", "Replace the file if it exists", "-f"),
-            Flag.Switch("--stale", "Take what this manager knows, also when there is no leader"),
+            Flag.Switch("--stale", "Back up this manager's local state, even if there is no leader"),
         ],
     };
 
@@ -31,13 +31,13 @@ internal static class ClusterBackup
             using var file = run.Context.CreateFile(path, run.IsOn("--force"));
             await WriteAsync(run, file.Stream, ct);
             file.Publish();
-            run.Error.WriteLine($"The cluster's state is in {path}. Keep the passphrase: nobody can read it without.");
+            run.Error.WriteLine($"Backup written to {path}. Keep the passphrase: it is required to restore.");
             SayStale(run);
             return ExitCode.Ok;
         }
         if (run.Context.OutIsTerminal)
             throw CliException.Usage(
-                "a backup is no text for a terminal", null, "Name a file, or send it to a program.");
+                "cannot write a backup to a terminal", null, "Specify a file, or pipe the output to a program.");
         await using var output = run.Context.OpenOutput();
         await WriteAsync(run, output, ct);
         await output.FlushAsync(ct);
@@ -48,7 +48,7 @@ internal static class ClusterBackup
     private static void SayStale(Invocation run)
     {
         if (run.IsOn("--stale"))
-            run.Error.WriteLine("It is what this manager knew; the newest changes may be missing.");
+            run.Error.WriteLine("The backup holds this manager's local state; the latest changes may be missing.");
     }
 
     private static async Task WriteAsync(Invocation run, Stream target, CancellationToken ct)

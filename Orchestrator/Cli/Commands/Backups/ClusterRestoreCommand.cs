@@ -10,7 +10,7 @@ internal static class ClusterRestoreCommand
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
     public static CliCommand Build() => new(
-        "restore", "Make this host the only manager of the cluster in a backup.", RunAsync)
+        "restore", "Restore a cluster from a backup, with this host as its only manager.", RunAsync)
     {
         Examples = ["swarmnet restore cluster.bak", "swarmnet restore --advertise-addr 192.168.1.10 cluster.bak"],
         Usage = "FILE|-",
@@ -19,7 +19,7 @@ internal static class ClusterRestoreCommand
         Flags =
         [
             Passphrase.Flag,
-            Flag.Text("--advertise-addr", "Address that the other hosts reach this one at, IP[:PORT]", "address"),
+            Flag.Text("--advertise-addr", "Address advertised to other nodes, IP[:PORT]", "address"),
             Flag.Text("--listen-addr", "Address to listen on (default 0.0.0.0:2377)", "address"),
         ],
     };
@@ -55,13 +55,13 @@ internal static class ClusterRestoreCommand
 
     private static void Write(TextWriter error, RestoreResponseDto done)
     {
-        error.WriteLine($"This host is now the only manager, as node {done.NodeId}, of the cluster as it was on "
+        error.WriteLine($"This host (node {done.NodeId}) is now the only manager. Restored the cluster state of "
             + $"{done.TakenAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)} UTC, with "
             + $"{done.Services} service{(done.Services == 1 ? "" : "s")}.");
-        error.WriteLine("Workers that know this host's address come back; the others leave and join again.");
+        error.WriteLine("Workers that know this host's address reconnect; the others must leave and join again.");
         if (done.FormerManagers > 0)
             error.WriteLine($"{done.FormerManagers} former manager{(done.FormerManagers == 1 ? " is a worker" :
                 "s are workers")} now: make sure that none of them still runs as a manager of the old cluster.");
-        error.WriteLine("Make more managers soon: swarmnet join-token manager");
+        error.WriteLine("Add more managers soon: swarmnet join-token manager");
     }
 }

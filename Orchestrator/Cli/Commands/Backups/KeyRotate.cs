@@ -8,7 +8,7 @@ internal static class KeyRotate
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
     public static CliCommand Build() => new(
-        "rotate-key", "Give this manager's log a new key and remove what the old one encrypted.", RunAsync)
+        "rotate-key", "Rotate this manager's Raft log key and remove the data encrypted with the old key.", RunAsync)
     {
         Examples = ["swarmnet rotate-key"],
     };
@@ -17,7 +17,7 @@ internal static class KeyRotate
     {
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
         await api.RotateLogKeyAsync(ct);
-        run.Error.WriteLine("This manager's log has a new key, and nothing is left that the old one encrypted.");
+        run.Error.WriteLine("Rotated this manager's Raft log key. No data encrypted with the old key remains.");
         return ExitCode.Ok;
     }
 }

@@ -14,7 +14,7 @@ internal static class Passphrase
     private const string FileFlag = "--passphrase-file";
 
     public static Option<string> Flag { get; } = Cli.Flag.Text(
-        FileFlag, $"Read the passphrase from this file (default: {Variable}, else the terminal is asked)", "path");
+        FileFlag, $"Read the passphrase from this file (default: {Variable}, otherwise prompt)", "path");
 
     /// <exception cref="CliException">there is none, or it cannot protect a backup</exception>
     public static string ForNew(Invocation run)
@@ -23,7 +23,7 @@ internal static class Passphrase
         if (passphrase.Length < Shortest)
             throw CliException.Usage(
                 $"the passphrase is shorter than {Shortest} characters", null,
-                "A backup holds the key of the cluster's CA: whoever gets the file can guess at it for ever.");
+                "A backup holds the cluster's CA key: anyone with the file can brute-force the passphrase offline.");
         return passphrase;
     }
 
@@ -34,9 +34,9 @@ internal static class Passphrase
     private static string AskTwice(Invocation run)
     {
         var first = run.Context.AskSecret("Passphrase for the backup: ") ?? throw None();
-        return run.Context.AskSecret("The same again: ") == first
+        return run.Context.AskSecret("Repeat the passphrase: ") == first
             ? first
-            : throw CliException.Usage("the two passphrases are not the same", null, "Nothing was written: try again.");
+            : throw CliException.Usage("the passphrases do not match", null, "Nothing was written: try again.");
     }
 
     private static string? Given(Invocation run)
@@ -66,6 +66,6 @@ internal static class Passphrase
     }
 
     private static CliException None() => CliException.Usage(
-        "a backup is encrypted, and there is no passphrase", null,
-        $"Give it with {FileFlag} FILE or in {Variable}, or run the command at a terminal.");
+        "a passphrase is required because backups are encrypted", null,
+        $"Provide it with {FileFlag} FILE or in {Variable}, or run the command in a terminal.");
 }

@@ -12,7 +12,7 @@ internal static class DoctorCommand
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     public static CliCommand Build() => new(
-        "doctor", "Look for what is wrong with this host and its part in the cluster.", RunAsync)
+        "doctor", "Diagnose problems with this host and its cluster membership.", RunAsync)
     {
         Examples = ["swarmnet doctor", "swarmnet doctor --format json"],
         Flags = [Flag.Format("table or json", "-f")],
@@ -44,7 +44,8 @@ internal static class DoctorCommand
                 new FindingDto
                 {
                     Severity = Error, Check = "daemon", What = $"{e.Message} ({e.Where})",
-                    Why = "this host takes no part in a cluster meanwhile; tasks that run go on", Fix = e.Fix,
+                    Why = "this host cannot participate in a cluster without its daemon; running tasks continue",
+                    Fix = e.Fix,
                 },
                 .. run.Address.SocketPath is not null ? await run.Context.ExamineHost() : [],
             ];

@@ -15,7 +15,7 @@ internal static class EventsCommand
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     public static CliCommand Build() => new(
-        "events", "Show what happens in the cluster, and what has happened within the last 24 hours.", RunAsync)
+        "events", "Stream cluster events, or show past events from the last 24 hours.", RunAsync)
     {
         Examples =
         [
@@ -25,8 +25,8 @@ internal static class EventsCommand
         Flags =
         [
             Flag.Text(
-                "--since", "Begin in the past: 10m, 2026-11-20T17:00:00Z, or behind an event, by its place", "time"),
-            Flag.Text("--until", "End at that time", "time"),
+                "--since", "Start at a past time (10m, 2026-11-20T17:00:00Z) or after an event's cursor", "time"),
+            Flag.Text("--until", "Stop at this time", "time"),
             Flag.Filter("type, event, service, node, task, network, secret, config, label"),
             Flag.Format("json, or a template like '{{.Type}} {{.Action}} {{.Actor.ID}}'"),
         ],
@@ -59,7 +59,7 @@ internal static class EventsCommand
                 // A manager that ends or restarts, or has no leader for a moment.
             }
             if (lost is null)
-                await run.Error.WriteLineAsync($"The connection to {run.Address} is lost; it is tried again.");
+                await run.Error.WriteLineAsync($"Lost the connection to {run.Address}; reconnecting.");
             lost ??= run.Now;
             follower.Since ??= Moment(run, "--since", $"{began.ToUnixTimeSeconds()}");
             await Task.Delay(Pause, run.Context.Clock, ct);

@@ -9,7 +9,7 @@ internal static class RegistryLogin
     private const string FromInput = "--password-stdin";
 
     public static CliCommand BuildLogin() => new(
-        "login", "Check the credentials for a registry of images, and keep them as docker does.", LoginAsync)
+        "login", "Log in to an image registry and store the credentials as docker does.", LoginAsync)
     {
         Examples =
         [
@@ -20,13 +20,13 @@ internal static class RegistryLogin
         MaxArguments = 1,
         Flags =
         [
-            Flag.Text("--username", "User of the registry", alias: "-u"),
-            Flag.Switch(FromInput, "Read the password from standard input (default: the terminal is asked)"),
+            Flag.Text("--username", "Registry username", alias: "-u"),
+            Flag.Switch(FromInput, "Read the password from standard input (default: prompt)"),
         ],
     };
 
     public static CliCommand BuildLogout() => new(
-        "logout", "Forget the credentials for a registry of images.", LogoutAsync)
+        "logout", "Remove the stored credentials for an image registry.", LogoutAsync)
     {
         Examples = ["swarmnet logout registry.example.com"],
         Usage = "[REGISTRY]",
@@ -38,7 +38,7 @@ internal static class RegistryLogin
         var registry = Registry(run);
         var user = run.Text("--username") is { Length: > 0 } name
             ? name
-            : throw CliException.Usage("there is no user", null, "Name one: swarmnet login --username USER REGISTRY");
+            : throw CliException.Usage("a username is required", null, "Use: swarmnet login --username USER REGISTRY");
         var store = new CredentialStore(run.Context);
         var credentials = new RegistryCredentials
         {
@@ -49,8 +49,8 @@ internal static class RegistryLogin
             ? credentials
             : new RegistryCredentials { User = user, IdentityToken = token, Server = registry }, ct);
         if (store.FileOf(registry) is { } file)
-            run.Error.WriteLine($"Warning: the password is not encrypted in {file}. A program that docker's credsStore "
-                + "names there would keep it better.");
+            run.Error.WriteLine($"Warning: the password is stored unencrypted in {file}. To protect it, configure a "
+                + "credential helper with credsStore in that file.");
         run.Out.WriteLine("Login Succeeded");
         return ExitCode.Ok;
     }
@@ -70,7 +70,7 @@ internal static class RegistryLogin
         return ImageName.IsRegistry(registry)
             ? registry
             : throw CliException.Usage(
-                $"\"{run.Arguments[0]}\" is no registry", null, "Write it like: registry.example.com:5000");
+                $"\"{run.Arguments[0]}\" is not a valid registry", null, "Example: registry.example.com:5000");
     }
 
     private static async Task<string> PasswordAsync(Invocation run, CancellationToken ct)
@@ -88,7 +88,7 @@ internal static class RegistryLogin
         return password is { Length: > 0 }
             ? password
             : throw CliException.Usage(
-                "there is no password", null, $"Give it with {FromInput}, or run the command at a terminal.");
+                "a password is required", null, $"Provide it with {FromInput}, or run the command in a terminal.");
     }
 
     /// <summary>The daemon asks the registry, since it is the nodes that will.</summary>

@@ -9,7 +9,7 @@ namespace Orchestrator.Cli.Commands.Info;
 
 internal static class InfoCommand
 {
-    public static CliCommand Build() => new("info", "Show this host and its part in the cluster.", RunAsync)
+    public static CliCommand Build() => new("info", "Show information about this host and its cluster.", RunAsync)
     {
         Examples = ["swarmnet info", "swarmnet info --format '{{.Swarm.LocalNodeState}}'"],
         Flags = [Flag.Format("json, or a template like '{{.Swarm.NodeID}}'", "-f")],

@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Info;
 internal static class LogLevelCommand
 {
     public static CliCommand Build() => new(
-        "log-level", "Show how much this host's daemon writes to its log, or change it until the daemon ends.",
+        "log-level", "Show the log level of this host's daemon, or change it until the daemon restarts.",
         RunAsync)
     {
         Examples = ["swarmnet log-level", "swarmnet log-level debug", "swarmnet log-level info agents=debug"],

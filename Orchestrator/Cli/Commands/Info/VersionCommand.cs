@@ -8,7 +8,7 @@ internal static class VersionCommand
 {
     private static readonly TemplateSchema Schema = TemplateSchema.Open;
 
-    public static CliCommand Build() => new("version", "Show the versions of this command and of the daemon.", RunAsync)
+    public static CliCommand Build() => new("version", "Show the client and daemon versions.", RunAsync)
     {
         Examples = ["swarmnet version", "swarmnet version --format '{{.Server.Version}}'"],
         Flags = [Flag.Format("json, or a template like '{{.Client.Version}}'", "-f")],

@@ -2,7 +2,7 @@ namespace Orchestrator.Cli.Commands.Networks;
 
 internal static class NetworkInspect
 {
-    public static CliCommand Build() => new("network inspect", "Show everything about networks.", RunAsync)
+    public static CliCommand Build() => new("network inspect", "Show the details of networks.", RunAsync)
     {
         Examples =
         [
@@ -13,7 +13,7 @@ internal static class NetworkInspect
         Flags =
         [
             .. InspectRun.Flags("{{.Driver}}"),
-            Flag.Switch("--verbose", "With the services and tasks on all nodes", "-v"),
+            Flag.Switch("--verbose", "Include the services and tasks on all nodes", "-v"),
         ],
     };
 

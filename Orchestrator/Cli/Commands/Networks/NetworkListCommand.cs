@@ -10,7 +10,7 @@ internal static class NetworkListCommand
     private static readonly string[] Shown = ["ID", "Name", "Driver", "Scope"];
 
     public static CliCommand Build() =>
-        new("network ls", "List the networks of the cluster, and those that every node has of its own.", RunAsync)
+        new("network ls", "List the cluster's networks and node-local networks.", RunAsync)
     {
         Examples =
             ["swarmnet network ls", "swarmnet network ls --filter driver=overlay --format '{{.Name}} {{.Subnet}}'"],

@@ -5,13 +5,13 @@ namespace Orchestrator.Cli.Commands.Networks;
 internal static class NetworkPrune
 {
     public static CliCommand Build() => new(
-        "network prune", "Remove all networks that nobody uses; the one of published ports stays.", RunAsync)
+        "network prune", "Remove all unused networks except the ingress network.", RunAsync)
     {
         Examples = ["swarmnet network prune --force", "swarmnet network prune --filter until=24h"],
         Flags =
         [
-            Flag.List("--filter", "Only what matches, key=value: label, label!, until", "filter"),
-            Flag.Switch("--force", "Do not ask first", "-f"),
+            Flag.List("--filter", "Filter by key=value: label, label!, until", "filter"),
+            Flag.Switch("--force", "Do not prompt for confirmation", "-f"),
         ],
     };
 
@@ -20,7 +20,7 @@ internal static class NetworkPrune
         var filters = FilterSyntax.ToJson(run.Filters("label", "label!", "until"));
         if (!run.IsOn("--force"))
             await Confirmation.AskAsync(
-                run, "This removes all networks that no service and no container uses. Go on?", ct);
+                run, "This removes all networks that are not used by a service or container. Continue?", ct);
         var removed = await run.Api.PruneNetworksAsync(filters, ct);
         if (removed.NetworksDeleted is not { Count: > 0 } names)
         {

@@ -7,11 +7,11 @@ internal static class NetworkRemove
     /// <summary>Tasks of removed services may still be stopping on it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
 
-    public static CliCommand Build() => new("network rm", "Remove networks that nobody uses.", RunAsync)
+    public static CliCommand Build() => new("network rm", "Remove unused networks.", RunAsync)
     {
         Examples = ["swarmnet network rm my_net"],
         Names = NetworkClient.Kind,
-        Flags = [Flag.Switch("--force", "A network that is not there is no error", "-f")],
+        Flags = [Flag.Switch("--force", "Do not fail if the network does not exist", "-f")],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)

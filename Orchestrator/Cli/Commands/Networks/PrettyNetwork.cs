@@ -18,19 +18,19 @@ internal static class PrettyNetwork
         {
             text.Line("Subnet", pool.Subnet);
             text.Line("Gateway", pool.Gateway, 1);
-            text.Line("Addresses of tasks", pool.IpRange, 1);
-            text.List("Kept free", pool.AuxiliaryAddresses?.Select(one => $"{one.Value} ({one.Key})"), 1);
+            text.Line("IP range", pool.IpRange, 1);
+            text.List("Reserved addresses", pool.AuxiliaryAddresses?.Select(one => $"{one.Value} ({one.Key})"), 1);
         }
-        text.Line("Internal", network.Internal ? "yes: nothing outside is reached from it" : null);
-        text.Line("Attachable", network.Attachable ? "yes: containers may join it" : null);
-        text.Line("Ingress", network.Ingress ? "yes: it carries published ports" : null);
-        text.Line("Settings from", network.ConfigFrom.Network);
+        text.Line("Internal", network.Internal ? "yes: outbound traffic is blocked" : null);
+        text.Line("Attachable", network.Attachable ? "yes: standalone containers can attach" : null);
+        text.Line("Ingress", network.Ingress ? "yes: used by the routing mesh" : null);
+        text.Line("Config from", network.ConfigFrom.Network);
         text.Map("Options", network.Options);
         text.List("Nodes", network.Peers?.Select(peer => $"{peer.Name} ({peer.Ip})"));
         foreach (var (name, service) in network.Services ?? new Dictionary<string, NetworkServiceDto>())
         {
             text.Line("Service", name);
-            text.Line("Virtual address", service.VirtualIp, 1);
+            text.Line("Virtual IP", service.VirtualIp, 1);
             foreach (var task in service.Tasks)
                 text.Line("Task", $"{task.EndpointIp} {task.Name} on {task.Info?.GetValueOrDefault("Host IP")}", 1);
         }

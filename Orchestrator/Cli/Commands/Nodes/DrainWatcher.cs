@@ -23,7 +23,7 @@ internal static class DrainWatcher
                 .Where(row => !Ended.Contains(row.Task.Status.State)
                     && !(isDown && Ended.Contains(row.Task.DesiredState ?? "")))
                 .ToList();
-            var news = left.Count == 0 ? "no task is left there" : await DescribeAsync(run, left, ct);
+            var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(run, left, ct);
             if (news != told)
                 run.Error.WriteLine(told = news);
             if (left.Count == 0)
@@ -35,7 +35,7 @@ internal static class DrainWatcher
     /// <summary>How many are left, and for each service what one of them waits for.</summary>
     private static async Task<string> DescribeAsync(Invocation run, List<TaskRow> left, CancellationToken ct)
     {
-        var lines = new List<string> { $"{DecisionText.Count(left.Count, "task")} left there" };
+        var lines = new List<string> { $"{DecisionText.Count(left.Count, "task")} remaining on the node" };
         foreach (var service in left.GroupBy(row => row.Task.ServiceId).Where(service => service.Key is not null)
             .Take(MostNamed))
         {
@@ -48,19 +48,19 @@ internal static class DrainWatcher
     private static string WhatKeeps(TaskRow task, IEnumerable<TaskRow> ofService)
     {
         if (Ended.Contains(task.Task.DesiredState ?? ""))
-            return "is told to stop";
+            return "is stopping";
         if (task.Task.JobIteration is not null)
-            return "may finish its work until the deadline";
+            return "can run to completion until the deadline";
         if (task.Task.Slot is not > 0)
-            return "stays until the node's other tasks have stopped";
+            return "keeps running until the node's other tasks have stopped";
         var successor = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
             && !Ended.Contains(row.Task.DesiredState ?? ""));
         return successor?.Task.Status switch
         {
-            null => "waits for its turn: the service says with --update-parallelism and --max-unavailable how many go "
+            null => "is queued: the service's --update-parallelism and --max-unavailable limit how many tasks move "
                 + "at once",
-            { Err.Length: > 0 } status => $"stays until its successor runs, which waits: {status.Err}",
-            _ => "stays until its successor runs",
+            { Err.Length: > 0 } status => $"keeps running; its replacement is waiting: {status.Err}",
+            _ => "keeps running until its replacement is running",
         };
     }
 }

@@ -2,7 +2,7 @@ namespace Orchestrator.Cli.Commands.Nodes;
 
 internal static class NodeInspect
 {
-    public static CliCommand Build() => new("node inspect", "Show everything about nodes; self is this host.", RunAsync)
+    public static CliCommand Build() => new("node inspect", "Show the details of nodes; self is this host.", RunAsync)
     {
         Examples = ["swarmnet node inspect self --pretty", "swarmnet node inspect node2 --format '{{.Status.State}}'"],
         Names = NodeClient.Kind,

@@ -5,13 +5,13 @@ namespace Orchestrator.Cli.Commands.Nodes;
 internal static class NodeRemove
 {
     public static CliCommand Build() =>
-        new("node rm", "Remove nodes from the cluster; one that is not down only with --force.", RunAsync)
+        new("node rm", "Remove nodes from the cluster. A node that is not down requires --force.", RunAsync)
     {
         Examples = ["swarmnet node rm node2"],
         Names = NodeClient.Kind,
         Flags =
         [
-            Flag.Switch("--force", "Remove a worker even if it is up, a manager if it is down, at any cost", "-f"),
+            Flag.Switch("--force", "Remove a running worker, or a down manager even at the cost of quorum", "-f"),
         ],
     };
 

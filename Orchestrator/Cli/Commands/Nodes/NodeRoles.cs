@@ -8,7 +8,10 @@ internal static class NodeRoles
     private const string Force = "--force";
 
     public static CliCommand BuildPromote() =>
-        new("node promote", "Make nodes managers.", (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
+        new(
+            "node promote",
+            "Promote nodes to managers.",
+            (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
     {
         Examples = ["swarmnet node promote node2 node3"],
         Names = NodeClient.Kind,
@@ -17,12 +20,12 @@ internal static class NodeRoles
     public static CliCommand BuildDemote() =>
         new(
             "node demote",
-            "Make managers workers.",
+            "Demote managers to workers.",
             (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
     {
         Examples = ["swarmnet node demote node3"],
         Names = NodeClient.Kind,
-        Flags = [Flag.Switch(Force, "Even if too few managers are left to decide anything", "-f")],
+        Flags = [Flag.Switch(Force, "Demote even if the cluster loses quorum", "-f")],
     };
 
     private static Task<int> EachAsync(Invocation run, string role, bool force, CancellationToken ct) =>

@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Nodes;
 internal static class NodeTasksCommand
 {
     public static CliCommand Build() =>
-        new("node ps", "List the tasks on nodes; without a name those on this host.", RunAsync)
+        new("node ps", "List the tasks on nodes (default: this host).", RunAsync)
     {
         Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
         Usage = "[NODE...]",

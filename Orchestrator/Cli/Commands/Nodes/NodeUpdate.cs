@@ -24,11 +24,11 @@ internal static class NodeUpdate
         Completes = NodeClient.Kind,
         Flags =
         [
-            Flag.Text("--availability", "active takes tasks, pause takes no new ones, drain gives away its tasks"),
-            Flag.Switch("--wait", "With --availability drain: wait until all tasks have left, and say what keeps them"),
-            Flag.Text("--deadline", "With --availability drain: stop what has not moved by then (default 1m)",
+            Flag.Text("--availability", "active (accept tasks), pause (no new tasks) or drain (move tasks away)"),
+            Flag.Switch("--wait", "With --availability drain: wait until all tasks have moved, and show progress"),
+            Flag.Text("--deadline", "With --availability drain: stop remaining tasks after this time (default 1m)",
                 "duration"),
-            Flag.Text("--role", "worker or manager"),
+            Flag.Text("--role", "Node role: worker or manager"),
             Flag.List("--label-add", "Add or replace a label, key=value"),
             Flag.List("--label-rm", "Remove a label by its key"),
         ],
@@ -40,7 +40,7 @@ internal static class NodeUpdate
         var role = run.Choice("--role", "worker", "manager");
         var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
         if (availability != Drain && (deadline is not null || run.IsOn("--wait")))
-            throw CliException.Usage("--wait and --deadline go with --availability drain");
+            throw CliException.Usage("--wait and --deadline require --availability drain");
         var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
         node.Spec.Availability = availability ?? node.Spec.Availability;
         node.Spec.Role = role ?? node.Spec.Role;

@@ -27,7 +27,7 @@ internal static class DecisionText
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
         { Fitting: 0 } => $"none of {next.Nodes} nodes fits",
-        { Alike: > 1 } => $"would go to any of {next.Alike} nodes, each as likely",
+        { Alike: > 1 } => $"would go to any of {next.Alike} nodes with equal probability",
         _ => $"would go to {next.Best[0].Name}",
     };
 
@@ -37,7 +37,7 @@ internal static class DecisionText
     {
         output.WriteLine();
         output.WriteLine($"{next.Fitting} of {Count(next.Nodes, "node")} fit, best first; strategy {next.Strategy}, "
-            + "what weighs most first");
+            + "criteria in order of priority");
         NodeVerdictDto[] shown = [.. next.Best.Take(MostShown)];
         (string Header, Func<NodeVerdictDto, string> Cell)[] columns =
         [
@@ -72,7 +72,7 @@ internal static class DecisionText
     private static void WriteRefusals(TextWriter output, FilterRefusalsDto refusals)
     {
         output.WriteLine();
-        output.WriteLine($"{refusals.Summary}; tried again when {refusals.Wakes}");
+        output.WriteLine($"{refusals.Summary}; retried when {refusals.Wakes}");
         var table = new TextTable();
         table.Add("NODE", "WHY", "WHAT WOULD HELP");
         foreach (var node in refusals.Shown.Take(MostShown))

@@ -9,13 +9,13 @@ namespace Orchestrator.Cli.Commands.Placements;
 internal static class ExplainCommands
 {
     public static CliCommand BuildService() => New("service", ServiceClient.Kind,
-        "Where the next task of a service would go, or what each node lacks.", RunServiceAsync);
+        "Show where a service's next task would be placed, or why each node is unsuitable.", RunServiceAsync);
 
     public static CliCommand BuildTask() => New("task", completes: null,
-        "Where a task is and whether its node still suits it, or why it waits.", RunTaskAsync);
+        "Show where a task runs and whether its node is still suitable, or why the task is pending.", RunTaskAsync);
 
     public static CliCommand BuildNode() => New("node", NodeClient.Kind,
-        "What a node holds, and what it would take of that which waits; self is this host.", RunNodeAsync);
+        "Show a node's reservations and which pending tasks it could accept; self is this host.", RunNodeAsync);
 
     private static CliCommand New(
         string kind, ArgumentKind? completes, string summary, Func<Invocation, CancellationToken, Task<int>> run) =>

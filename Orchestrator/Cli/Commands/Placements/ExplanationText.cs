@@ -18,12 +18,12 @@ internal static class ExplanationText
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         var waiting = service.Waiting == 0
-            ? "no task waits; one more"
-            : $"{DecisionText.Count(service.Waiting, "task")} {(service.Waiting == 1 ? "waits" : "wait")} for a node "
-                + $"for {Age(run, service.WaitingSince)}; the next";
+            ? "no pending tasks; an additional task"
+            : $"{DecisionText.Count(service.Waiting, "task")} pending "
+                + $"for {Age(run, service.WaitingSince)}; next task";
         run.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Sentence(service.Next)}");
         if (service.Err is { } reason && reason != service.Next.Reason)
-            run.Out.WriteLine($"When it was tried last: {reason}");
+            run.Out.WriteLine($"Last scheduling attempt: {reason}");
         DecisionText.Write(run.Out, service.Next);
         if (service.Closed is { Count: > 0 } closed)
             WriteClosed(run.Out, closed);
@@ -33,7 +33,7 @@ internal static class ExplanationText
     {
         var since = Ages.Ago(task.Since, run.Now);
         var where = task.Node is { } node ? $" on {node.Name}" : "";
-        run.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; wanted: "
+        run.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; desired state: "
             + $"{task.DesiredState}");
         if (task.Err is { } error)
             run.Out.WriteLine(error);
@@ -41,8 +41,8 @@ internal static class ExplanationText
             WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')]);
         if (task.Node is { } own && task.Failing is not { Again: null })
             run.Out.WriteLine(own.Fits
-                ? $"{own.Name} would take it again"
-                : $"{own.Name} would not take it again: {own.Detail}; {own.Remedy}");
+                ? $"{own.Name} is still suitable for the task"
+                : $"{own.Name} is no longer suitable for the task: {own.Detail}; {own.Remedy}");
         if (task.Next is { } next)
         {
             run.Out.WriteLine($"Now: {DecisionText.Sentence(next)}");
@@ -59,7 +59,7 @@ internal static class ExplanationText
             WriteNetworks(run.Out, networks);
         if (node.Waiting.Count == 0)
         {
-            run.Out.WriteLine("No service waits for a node");
+            run.Out.WriteLine("No service has pending tasks");
             return;
         }
         run.Out.WriteLine();
@@ -83,19 +83,19 @@ internal static class ExplanationText
         run.Out.WriteLine($"{task.Name} {times}{last}");
         run.Out.WriteLine(task.Again switch
         {
-            null => "  No other follows, as its restart policy has it. To start it again: "
+            null => "  The restart policy allows no further restart. To start the task again: "
                 + $"swarmnet service update --force {service}",
-            { } again when again > run.Now => $"  Tried again in {Ages.Describe(again - run.Now).ToLowerInvariant()}",
-            _ => $"  It is {task.State} again",
+            { } again when again > run.Now => $"  Next attempt in {Ages.Describe(again - run.Now).ToLowerInvariant()}",
+            _ => $"  The replacement task is {task.State}",
         });
         if (task.TaskId is { } id)
-            run.Out.WriteLine($"  What it wrote: swarmnet service logs {id}");
+            run.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
     }
 
     private static void WriteClosed(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
     {
         output.WriteLine();
-        output.WriteLine("its published ports do not lead to it everywhere");
+        output.WriteLine("the service's published ports are unreachable on some nodes");
         var table = new TextTable();
         table.Add("NODE", "WHY");
         foreach (var node in closed.Take(MostClosed))
@@ -107,10 +107,10 @@ internal static class ExplanationText
 
     private static void WriteNetworks(TextWriter output, NodeNetworksDto networks)
     {
-        var carried = networks.Encrypts ? "carried, encrypted" : "carried, but it cannot encrypt";
+        var carried = networks.Encrypts ? "available, with encryption" : "available, without encryption support";
         output.WriteLine($"Networks: {networks.Err ?? carried}");
         if (networks.ClosedPorts is { } ports)
-            output.WriteLine($"Published ports that lead to no task: {string.Join(", ", ports)}");
+            output.WriteLine($"Published ports that are not forwarded to any task: {string.Join(", ", ports)}");
     }
 
     private static IEnumerable<string> Shares(NodeExplanationDto node)

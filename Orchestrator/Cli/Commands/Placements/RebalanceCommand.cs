@@ -8,9 +8,9 @@ namespace Orchestrator.Cli.Commands.Placements;
 internal static class RebalanceCommand
 {
     public static CliCommand Build() => new(
-        "rebalance", "Move running tasks to nodes that joined or came back, some at a time. Without a name it looks at "
-        + "all services but those that keep data on their nodes: in a local volume or a bind mount, which does not "
-        + "follow. Services of the strategies binpack and random stay as they are.", RunAsync)
+        "rebalance", "Move running tasks to new or recovered nodes, a few at a time. By default, all services are "
+        + "considered except those with a local volume or a bind mount, because that data does not move with a "
+        + "task. Services with the binpack or random strategy are not rebalanced.", RunAsync)
     {
         Examples = ["swarmnet rebalance --dry-run", "swarmnet rebalance --max-moves 3 web api"],
         Usage = "[SERVICE...]",
@@ -19,7 +19,7 @@ internal static class RebalanceCommand
         Flags =
         [
             Flag.Switch("--dry-run", "Only show what would be moved"),
-            Flag.Text("--max-moves", "Tasks that may be on the move at once, 1 to 1000 (default 10)", "uint"),
+            Flag.Text("--max-moves", "Maximum number of tasks moving at once, 1 to 1000 (default 10)", "uint"),
             Flag.Format("table or json"),
         ],
     };
@@ -50,19 +50,19 @@ internal static class RebalanceCommand
         if (answer.Moves.Count > 0)
             table.WriteTo(run.Out);
         foreach (var left in answer.LeftAlone)
-            run.Error.WriteLine($"{left.Service} is left alone: {left.Why}");
+            run.Error.WriteLine($"{left.Service} is skipped: {left.Why}");
         if (answer.UnderWay > 0)
-            run.Error.WriteLine($"Under way since before: {Tasks(answer.UnderWay)}; they count against --max-moves.");
+            run.Error.WriteLine($"Already moving: {Tasks(answer.UnderWay)}, counted against --max-moves.");
         run.Error.WriteLine(Summary(answer.Moves, run.IsOn("--dry-run")));
     }
 
     private static string Summary(IReadOnlyList<MoveDto> moves, bool isDryRun)
     {
         if (moves.Count == 0)
-            return "Nothing is to be moved.";
+            return "No tasks to move.";
         return isDryRun
             ? $"{Tasks(moves.Count)} would be moved. Nothing was changed."
-            : $"{Tasks(moves.Count)} to be moved. Follow it with: swarmnet service ps {moves[0].Service}";
+            : $"{Tasks(moves.Count)} will be moved. Check progress: swarmnet service ps {moves[0].Service}";
     }
 
     private static string Tasks(int count) =>

@@ -10,7 +10,7 @@ internal static class TaskFileCreate
     public static CliCommand Build(ArgumentKind kind)
     {
         var word = kind.Word;
-        return new($"{word} create", $"Keep a file in the cluster as a {word}.", (run, ct) => RunAsync(run, kind, ct))
+        return new($"{word} create", $"Create a {word} from a file or stdin.", (run, ct) => RunAsync(run, kind, ct))
         {
             Examples =
             [
@@ -23,7 +23,7 @@ internal static class TaskFileCreate
             Flags =
             [
                 Flag.List("--label", "Label, key=value", alias: "-l"),
-                Flag.Text("--template-driver", "golang: the file holds templates, {{.Service.Name}}", "driver"),
+                Flag.Text("--template-driver", "golang: expand templates such as {{.Service.Name}}", "driver"),
             ],
         };
     }

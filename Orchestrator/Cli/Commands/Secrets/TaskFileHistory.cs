@@ -10,7 +10,7 @@ internal static class TaskFileHistory
     {
         var word = kind.Word;
         return new(
-            $"{word} history", $"Show the versions of a {word} that are kept, and who uses which.",
+            $"{word} history", $"Show the stored versions of a {word} and the services that use each.",
             (run, ct) => RunAsync(run, kind, ct))
         {
             Examples = [$"swarmnet {word} history my_{word}", $"swarmnet {word} rollback --to 2 my_{word}"],

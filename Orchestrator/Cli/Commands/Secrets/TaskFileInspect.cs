@@ -23,8 +23,8 @@ internal static class TaskFileInspect
     }
 
     private static string Summary(ArgumentKind kind) => kind == TaskFileClient.Secret
-        ? "Show everything about secrets but what is in them."
-        : "Show everything about configs.";
+        ? "Show the details of secrets, without their data."
+        : "Show the details of configs.";
 
     private static void Write(Invocation run, TaskFileDto file)
     {
@@ -32,7 +32,7 @@ internal static class TaskFileInspect
         text.Line("ID", file.Id);
         text.Line("Name", file.Spec.Name);
         text.Map("Labels", file.Spec.Labels);
-        text.Line("Templates", file.Spec.Templating?.Name);
+        text.Line("Template driver", file.Spec.Templating?.Name);
         text.Line("Created", Ages.Ago(file.CreatedAt, run.Now));
         text.Line("Updated", Ages.Ago(file.UpdatedAt, run.Now));
         if (file.Spec.Data is { } data)

@@ -11,7 +11,7 @@ internal static class TaskFileUpdate
     {
         var word = kind.Word;
         return new(
-            $"{word} update", $"Give a {word} other data, as a new version that its services get by an update.",
+            $"{word} update", $"Create a new version of a {word} and roll it out to the services that use it.",
             (run, ct) => UpdateAsync(run, kind, ct))
         {
             Examples =
@@ -25,8 +25,8 @@ internal static class TaskFileUpdate
             Completes = kind,
             Flags =
             [
-                Flag.List("--label", "Label, key=value, in the place of all that it has", alias: "-l"),
-                Flag.Text("--template-driver", "golang: the file holds templates; \"\": it holds none", "driver"),
+                Flag.List("--label", "Label, key=value; replaces all existing labels", alias: "-l"),
+                Flag.Text("--template-driver", "golang: expand templates; \"\": disable templates", "driver"),
                 DryRunFlag,
             ],
         };
@@ -37,7 +37,7 @@ internal static class TaskFileUpdate
     {
         var word = kind.Word;
         return new(
-            $"{word} rollback", $"Make a new version of a {word} with the data of an older one.",
+            $"{word} rollback", $"Create a new version of a {word} with the data of an earlier version.",
             (run, ct) => RollBackAsync(run, kind, ct))
         {
             Examples = [$"swarmnet {word} rollback my_{word}", $"swarmnet {word} rollback --to 2 my_{word}"],
@@ -47,12 +47,12 @@ internal static class TaskFileUpdate
             Completes = kind,
             Flags =
             [
-                Flag.Text("--to", $"Take the data of this version: see swarmnet {word} history", "version"), DryRunFlag,
+                Flag.Text("--to", $"Version to restore: see swarmnet {word} history", "version"), DryRunFlag,
             ],
         };
     }
 
-    private static Option DryRunFlag => Flag.Switch("--dry-run", "Change nothing: show which services would follow");
+    private static Option DryRunFlag => Flag.Switch("--dry-run", "Only show which services would be updated");
 
     private static async Task<int> UpdateAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
@@ -79,19 +79,19 @@ internal static class TaskFileUpdate
         if (run.IsOn("--dry-run"))
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);
-            run.Out.WriteLine($"Nothing is changed. Other data would be version {before[0].Number + 1}."
-                + Names(" Services that would get it: ", followers));
+            run.Out.WriteLine($"Nothing was changed. New data would become version {before[0].Number + 1}."
+                + Names(" Services that would be updated: ", followers));
             return ExitCode.Ok;
         }
         var answer = await create(name);
         if (answer.Id == before[0].Id)
         {
-            run.Out.WriteLine($"{name}: version {before[0].Number} has this data");
+            run.Out.WriteLine($"{name}: version {before[0].Number} already has this data");
             return ExitCode.Ok;
         }
         var after = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
         var made = after.FirstOrDefault(version => version.Id == answer.Id) ?? after[0];
-        run.Out.WriteLine($"{name}: version {made.Number}" + Names(", on its way to ", made.Services));
+        run.Out.WriteLine($"{name}: version {made.Number}" + Names(", rolling out to ", made.Services));
         return ExitCode.Ok;
     }
 

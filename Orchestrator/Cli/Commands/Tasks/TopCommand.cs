@@ -17,13 +17,13 @@ internal static class TopCommand
         ["CPUPerc", "CPUBounds", "MemUsage", "MemBounds", "NetIO", "BlockIO", "PIDs"];
 
     public static CliCommand Build() => new(
-        "top", "Show what running tasks use, beside what is reserved for them and what limits them. On a terminal it "
-        + "goes on until Ctrl-C.", RunAsync)
+        "top", "Show the resource usage, reservations and limits of running tasks. In a terminal, the output "
+        + "refreshes until Ctrl-C.", RunAsync)
     {
         Examples = ["swarmnet top", "swarmnet top nodes", "swarmnet top tasks --no-stream --format json"],
         Usage = "[nodes|services|tasks]",
         MaxArguments = 1,
-        Flags = [Flag.Switch("--no-stream", "Print once and end"), Flag.Format()],
+        Flags = [Flag.Switch("--no-stream", "Print once and exit"), Flag.Format()],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)

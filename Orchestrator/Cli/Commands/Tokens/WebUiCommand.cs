@@ -8,21 +8,21 @@ namespace Orchestrator.Cli.Commands.Tokens;
 internal static class WebUiCommand
 {
     public static CliCommand Build() => new(
-        "ui", "Open the page of the cluster in a browser.", RunAsync)
+        "ui", "Open the cluster's web UI in a browser.", RunAsync)
     {
         Examples =
         [
-            "swarmnet ui", "swarmnet ui --look-only --for 720h", "swarmnet ui --ls",
+            "swarmnet ui", "swarmnet ui --read-only --for 720h", "swarmnet ui --ls",
             "swarmnet ui --revoke 3k2v9x0c8a7m5q1w4e6r8t0y2",
         ],
         Flags =
         [
-            Flag.Text("--for", "How long the address opens the page (default 12h)", "duration"),
-            Flag.Switch("--look-only", "It shows everything, and changes nothing"),
-            Flag.Switch("--no-open", "Only print the address"),
-            Flag.Switch("--ls", "List the addresses that open the page, without their secrets"),
+            Flag.Text("--for", "Lifetime of the access token (default 12h)", "duration"),
+            Flag.Switch("--read-only", "Create a token that can view everything but change nothing", "--look-only"),
+            Flag.Switch("--no-open", "Print the URL without opening a browser"),
+            Flag.Switch("--ls", "List the web UI tokens, without their secrets"),
             Flag.Format(),
-            Flag.List("--revoke", "End one of them now, by its id", "id"),
+            Flag.List("--revoke", "Revoke a web UI token by its id", "id"),
         ],
     };
 
@@ -51,7 +51,7 @@ internal static class WebUiCommand
 
     private static async Task OpenAsync(Invocation run, CancellationToken ct)
     {
-        var looksOnly = run.IsOn("--look-only");
+        var looksOnly = run.IsOn("--read-only");
         var token = await run.Api.CreateTokenAsync(new PageTokenRequestDto
         {
             Seconds = run.Parse("--for", ParseSeconds) ?? 0,
@@ -59,24 +59,24 @@ internal static class WebUiCommand
         }, ct);
         var address = token.Address!;
         var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenPage(address);
-        run.Error.WriteLine($"{(isOpen ? "A browser opens this" : "Open this in a browser")}. Whoever has the address "
-            + $"may {(looksOnly ? "see" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
+        run.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
+            + $"can {(looksOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
         run.Error.WriteLine();
         await run.Error.FlushAsync(ct);
         run.Out.WriteLine(address);
         await run.Out.FlushAsync(ct);
         if (token.Fingerprint is { } fingerprint)
             run.Error.WriteLine(
-                $"\nThe browser will warn of a certificate that it does not know. SHA-256:\n{fingerprint}");
+                $"\nThe browser will warn about an untrusted certificate. SHA-256 fingerprint:\n{fingerprint}");
         if (IsFarAway(run, address) is { } port)
-            run.Error.WriteLine($"\nThe page is served on this host only. From yours, first run:\n"
+            run.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
                 + $"    ssh -L {port}:127.0.0.1:{port} {run.Context.SshDestination()}");
     }
 
     /// <summary>The API takes 0 for the usual time.</summary>
     private static long ParseSeconds(string text) =>
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
-            ? seconds : throw new FormatException("it has to open the page for 1s or longer");
+            ? seconds : throw new FormatException("the token lifetime must be at least 1s");
 
     /// <returns>the port, when whoever asks sits at another host than the one that is served</returns>
     private static string? IsFarAway(Invocation run, string address) =>

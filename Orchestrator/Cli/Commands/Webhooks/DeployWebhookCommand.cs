@@ -10,21 +10,21 @@ internal static class DeployWebhookCommand
     private static readonly string[] Shown = ["ID", "Service", "CreatedAt"];
 
     public static CliCommand Build() => new(
-        "service hook", "Make a secret address: whoever posts to it gives the service a new version of its image.",
+        "service hook", "Create a deploy webhook: a secret URL that updates the service's image on a POST request.",
         RunAsync)
     {
         Examples =
         [
             "swarmnet service hook web", "swarmnet service hook --ls", "swarmnet service hook --rm 4k2j9x",
-            "curl -X POST 'ADDRESS?tag=1.2'",
+            "curl -X POST 'URL?tag=1.2'",
         ],
         Usage = "SERVICE | --ls [SERVICE] | --rm ID [ID...]",
         MaxArguments = CliCommand.Unlimited,
         Completes = ServiceClient.Kind,
         Flags =
         [
-            Flag.Switch("--ls", "List the hooks of a service, or of all; no address is shown again"),
-            Flag.Switch("--rm", "Remove hooks by their ids: their addresses lead nowhere any more"),
+            Flag.Switch("--ls", "List the deploy webhooks of one or all services, without their URLs"),
+            Flag.Switch("--rm", "Remove deploy webhooks by id; their URLs stop working"),
             Flag.Format(),
         ],
     };
@@ -33,13 +33,14 @@ internal static class DeployWebhookCommand
     {
         var (lists, removes) = (run.IsOn("--ls"), run.IsOn("--rm"));
         if (lists && removes)
-            throw CliException.Usage("--ls and --rm exclude each other", InCommand);
+            throw CliException.Usage("--ls and --rm cannot be used together", InCommand);
         if (removes)
             return run.Arguments.Count > 0
                 ? RemoveAsync(run, ct)
-                : throw CliException.Usage("which hooks?", InCommand, "Their ids: swarmnet service hook --ls");
+                : throw CliException.Usage(
+                    "--rm requires a webhook id", InCommand, "List ids: swarmnet service hook --ls");
         if (run.Arguments.Count > 1 || (run.Arguments.Count == 0 && !lists))
-            throw CliException.Usage("one service is needed", InCommand, "swarmnet service hook SERVICE");
+            throw CliException.Usage("specify exactly one service", InCommand, "swarmnet service hook SERVICE");
         return lists ? ListAsync(run, ct) : CreateAsync(run, ct);
     }
 
@@ -49,11 +50,11 @@ internal static class DeployWebhookCommand
     {
         var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
         var hook = await run.Api.CreateDeployWebhookAsync(service.Id, ct);
-        run.Error.WriteLine($"Whoever posts to this address updates {hook.ServiceName}. It is not shown again:");
+        run.Error.WriteLine($"Anyone who posts to this URL can update {hook.ServiceName}. It is shown only once:");
         await run.Error.FlushAsync(ct);
         run.Out.WriteLine(hook.Address + hook.Path);
         if (hook.Address is null)
-            run.Error.WriteLine("This manager takes no calls. Put the address of one before it whose daemon runs with "
+            run.Error.WriteLine("This manager has no webhook listener. Use this path on a manager started with "
                 + "--hook-addr IP:PORT.");
         return ExitCode.Ok;
     }

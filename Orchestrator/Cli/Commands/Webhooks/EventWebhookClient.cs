@@ -8,7 +8,7 @@ namespace Orchestrator.Cli.Commands.Webhooks;
 /// <summary>API calls for event webhooks.</summary>
 internal static class EventWebhookClient
 {
-    public static ArgumentKind Kind { get; } = new("hook", async (api, ct) =>
+    public static ArgumentKind Kind { get; } = new("webhook", async (api, ct) =>
         (await api.ListEventWebhooksAsync(ct)).Select(hook => hook.Spec.Name ?? hook.Id));
 
     public static Task<IReadOnlyList<HookDto>> ListEventWebhooksAsync(this ApiClient api, CancellationToken ct) =>

@@ -7,24 +7,25 @@ namespace Orchestrator.Cli.Commands.Webhooks;
 internal static class EventWebhookCommands
 {
     public static CliCommand BuildInspect() => new(
-        "hook inspect", "Show everything about hooks but their secrets.", (run, ct) => InspectRun.ShowAsync(
+        "webhook inspect", "Show the details of event webhooks, without their secrets.",
+        (run, ct) => InspectRun.ShowAsync(
             run,
             name => NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, run.Api.InspectEventWebhookAsync, ct),
             hook => Write(run, hook)))
     {
-        Examples = ["swarmnet hook inspect --pretty alarm"],
+        Examples = ["swarmnet webhook inspect --pretty alarm"],
         Names = EventWebhookClient.Kind,
         Flags = InspectRun.Flags("{{.Spec.Url}}"),
     };
 
-    public static CliCommand BuildRemove() => new("hook rm", "Remove hooks: nothing more is sent.", (run, ct) =>
+    public static CliCommand BuildRemove() => new("webhook rm", "Remove event webhooks.", (run, ct) =>
         BatchRun.EachAsync(run, async name =>
         {
             await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, run.Api.RemoveEventWebhookAsync, ct);
             run.Out.WriteLine(name);
         }))
     {
-        Examples = ["swarmnet hook rm alarm"],
+        Examples = ["swarmnet webhook rm alarm"],
         Names = EventWebhookClient.Kind,
     };
 
@@ -38,7 +39,7 @@ internal static class EventWebhookCommands
         text.List("Filters", hook.Spec.Filters);
         text.Line("Local addresses", hook.Spec.AllowLocal == true ? "allowed" : "refused");
         text.Line("Created", Ages.Ago(hook.CreatedAt, run.Now));
-        text.Line("Told up to event", hook.Done);
+        text.Line("Delivered up to", hook.Done);
         text.Line("Problem", hook.Problem);
     }
 }

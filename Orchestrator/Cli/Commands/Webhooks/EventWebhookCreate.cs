@@ -6,30 +6,30 @@ namespace Orchestrator.Cli.Commands.Webhooks;
 internal static class EventWebhookCreate
 {
     public static CliCommand Build() => new(
-        "hook create", "Have an address told what happens in the cluster, from now on.", RunAsync)
+        "webhook create", "Create a webhook that receives cluster events.", RunAsync)
     {
         Examples =
         [
-            "swarmnet hook create --url https://HOST/PATH --event task.failed --event 'service.*' alarm",
-            "swarmnet hook create --url https://HOST/PATH --event '*' --filter service=web web-news",
+            "swarmnet webhook create --url https://HOST/PATH --event task.failed --event 'service.*' alarm",
+            "swarmnet webhook create --url https://HOST/PATH --event '*' --filter service=web web-news",
         ],
         Usage = "NAME",
         MinArguments = 1,
         MaxArguments = 1,
         Flags =
         [
-            Flag.Text("--url", "Where each event is posted to", "url"),
-            Flag.List("--event", "What is told: task.failed, service.*, or * for all; may be given again", "event"),
+            Flag.Text("--url", "URL that each event is posted to", "url"),
+            Flag.List("--event", "Events to send: task.failed, service.*, or * for all; can be repeated", "event"),
             Flag.Filter("type, event, service, node, task, network, secret, config, label"),
-            Flag.Text("--secret-file", "File with the secret that signs what is sent (default: one is made)", "file"),
-            Flag.Switch("--allow-local", "The address may be a manager itself, or on its link"),
+            Flag.Text("--secret-file", "File with the secret used to sign requests (default: generated)", "file"),
+            Flag.Switch("--allow-local", "Allow a URL that points to the manager itself or a link-local address"),
         ],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         if (run.Text("--url") is not { Length: > 0 } url)
-            throw CliException.Usage("--url is missing: where are events to go?", "in \"swarmnet hook create\"");
+            throw CliException.Usage("--url is required", "in \"swarmnet webhook create\"");
         var request = new HookSpecDto
         {
             Name = run.Arguments[0],
@@ -45,7 +45,7 @@ internal static class EventWebhookCreate
             run.Out.WriteLine(answer.Id);
             return ExitCode.Ok;
         }
-        run.Error.WriteLine("The receiver checks with this secret who sends. It is not shown again:");
+        run.Error.WriteLine("The receiver uses this secret to verify request signatures. It is shown only once:");
         await run.Error.FlushAsync(ct);
         run.Out.WriteLine(answer.Secret);
         return ExitCode.Ok;

@@ -8,10 +8,10 @@ namespace Orchestrator.Cli.Commands.Webhooks;
 internal static class EventWebhookDeliveries
 {
     public static CliCommand Build() => new(
-        "hook deliveries", "Show what became of the last events that a hook was to tell.", ShowAsync)
+        "webhook deliveries", "Show the delivery status of a webhook's recent events.", ShowAsync)
     {
-        Examples = ["swarmnet hook deliveries alarm"],
-        Usage = "HOOK",
+        Examples = ["swarmnet webhook deliveries alarm"],
+        Usage = "WEBHOOK",
         MinArguments = 1,
         MaxArguments = 1,
         Completes = EventWebhookClient.Kind,
@@ -19,14 +19,14 @@ internal static class EventWebhookDeliveries
     };
 
     public static CliCommand BuildRedeliver() => new(
-        "hook redeliver", "Send an event of the last 24 hours once more, or all from one on.", RedeliverAsync)
+        "webhook redeliver", "Resend one or more events from the last 24 hours.", RedeliverAsync)
     {
-        Examples = ["swarmnet hook redeliver alarm 41-0", "swarmnet hook redeliver --from 41-0 alarm"],
-        Usage = "HOOK [PLACE]",
+        Examples = ["swarmnet webhook redeliver alarm 41-0", "swarmnet webhook redeliver --from 41-0 alarm"],
+        Usage = "WEBHOOK [CURSOR]",
         MinArguments = 1,
         MaxArguments = 2,
         Completes = EventWebhookClient.Kind,
-        Flags = [Flag.Text("--from", "Send the event of this place and all behind it", "place")],
+        Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
     };
 
     private static async Task<int> ShowAsync(Invocation run, CancellationToken ct)
@@ -67,9 +67,9 @@ internal static class EventWebhookDeliveries
         var place = run.Arguments.Count > 1 ? run.Arguments[1] : null;
         if (place is null == from is null)
             throw CliException.Usage(
-                "which events are to be sent?", "in \"swarmnet hook redeliver\"",
-                $"One: swarmnet hook redeliver {name} PLACE. All from one on: --from PLACE. Places are shown by "
-                + $"swarmnet hook deliveries {name}.");
+                "specify either CURSOR or --from", "in \"swarmnet webhook redeliver\"",
+                $"One event: swarmnet webhook redeliver {name} CURSOR. To include all later events: --from CURSOR.\n"
+                + $"Cursors are in the PLACE column of: swarmnet webhook deliveries {name}");
         await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, (id, token) =>
             run.Api.RedeliverEventsAsync(id, place, from, token), ct);
         run.Out.WriteLine(name);

@@ -7,9 +7,9 @@ internal static class EventWebhookListCommand
 {
     private static readonly string[] Shown = ["Name", "Events", "Url", "State"];
 
-    public static CliCommand Build() => new("hook ls", "List the hooks, and whether their addresses answer.", RunAsync)
+    public static CliCommand Build() => new("webhook ls", "List event webhooks and their delivery status.", RunAsync)
     {
-        Examples = ["swarmnet hook ls", "swarmnet hook ls --format '{{.Name}} {{.State}}'"],
+        Examples = ["swarmnet webhook ls", "swarmnet webhook ls --format '{{.Name}} {{.State}}'"],
         Flags = [Flag.Format(), Flag.Quiet()],
     };
 
