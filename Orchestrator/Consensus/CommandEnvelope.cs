@@ -64,10 +64,10 @@ internal readonly record struct CommandEnvelope
     {
         var bytes = payload.Span;
         if (bytes.Length < HeaderSize || bytes[0] != Mark)
-            throw new InvalidDataException($"{bytes.Length} bytes are not a command's envelope");
+            throw new InvalidDataException($"{bytes.Length} bytes are not a valid command envelope");
         if (bytes[1] != Version)
             throw new InvalidDataException(
-                $"the command's envelope has version {bytes[1]}, this program knows {Version}");
+                $"the command envelope has version {bytes[1]}, but this swarmnet supports version {Version}");
         return new CommandEnvelope
         {
             IsRetry = (bytes[2] & RetryFlag) != 0,

@@ -37,9 +37,10 @@ internal sealed partial class KeyRotation(RaftNode node, ILogger logger)
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "the log has a new key, and what the old one encrypted is gone")]
+    [LoggerMessage(LogLevel.Information,
+        "the Raft log key was rotated, and the files encrypted with the old key were deleted")]
     private partial void LogRotated();
 
-    [LoggerMessage(LogLevel.Warning, "the change of the log's key is not at its end: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "the rotation of the Raft log key is not complete: {Why}")]
     private partial void LogUnfinished(string why);
 }

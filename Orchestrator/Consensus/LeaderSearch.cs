@@ -38,6 +38,6 @@ internal sealed class LeaderSearch(NodeLoopContext context)
     private int Margin() => QuorumMargin.Of(context.Core.Membership, member => context.IsReachable(member.Id));
 
     private static string Text(int margin) => margin < 0
-        ? $"the managers have no leader: {-margin} more of them must run and be reachable from here"
-        : "the managers have no leader, and do not agree on one: look at their logs and at the network between them";
+        ? $"the managers have no leader: for a quorum, {-margin} more must be running and reachable from this manager"
+        : "the managers have no leader and cannot elect one: check their logs and the network between them";
 }

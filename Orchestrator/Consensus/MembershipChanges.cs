@@ -27,7 +27,8 @@ internal sealed class MembershipChanges(RaftNode node)
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
         return Ask(core, core.Membership.Promote(id), why => why == ProposeResult.NotAllowed && !learner.Votes
             ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
-                + "behind and would hold up the others: wait until it has caught up, and see that it can be reached")
+                + "behind and would delay the other managers: check that it is reachable, and wait until it "
+                + "has caught up")
             : null);
     }, ct);
 
@@ -41,9 +42,9 @@ internal sealed class MembershipChanges(RaftNode node)
             var next = core.Membership.Remove(id);
             var margin = QuorumMargin.Of(next, member => node.IsReachable(member.Id));
             if (margin < 0 && !force)
-                throw new MembershipException(MembershipFailure.NoQuorumLeft, "of the managers with a vote that would "
-                    + $"be left, {-margin} too few can be reached to decide anything. Bring managers back first, or "
-                    + "use force if they never come back");
+                throw new MembershipException(MembershipFailure.NoQuorumLeft, "the remaining voting managers would "
+                    + $"lose quorum, which needs {-margin} more to be reachable. Bring the unreachable managers back "
+                    + "first, or force the removal if they are permanently lost");
             return Ask(core, next);
         }, ct);
 
@@ -76,8 +77,9 @@ internal sealed class MembershipChanges(RaftNode node)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new MembershipException(MembershipFailure.NotAllowed, "no other manager took over in time: see that "
-                + "the others run, can be reached and have the whole log, then try again");
+            throw new MembershipException(MembershipFailure.NotAllowed, "no other manager took over leadership in "
+                + "time: check that the other managers are running, reachable and up to date with the Raft log, "
+                + "then try again");
         }
     }
 
@@ -97,12 +99,14 @@ internal sealed class MembershipChanges(RaftNode node)
     private static MembershipException Refused(RaftCore core, ProposeResult why) => why switch
     {
         ProposeResult.NoLeader => new MembershipException(MembershipFailure.NotLeader,
-            "this manager does not lead: ask the leader" + LeaderText(core)),
+            "this manager is not the leader: send the request to the leader" + LeaderText(core)),
         ProposeResult.ChangeInProgress or ProposeResult.Transferring or ProposeResult.Overloaded =>
             new MembershipException(MembershipFailure.ChangeInProgress,
-                "another change of the managers is under way, or the leader is new: try again in a moment"),
-        _ => new MembershipException(MembershipFailure.NotAllowed, "this change of the managers is not allowed: one "
-            + "manager at a time, at least one with a vote stays, and who was removed never comes back"),
+                "another manager membership change is in progress, or the leader was just elected: try again "
+                + "in a moment"),
+        _ => new MembershipException(MembershipFailure.NotAllowed, "this manager membership change is not allowed: "
+            + "only one manager can change at a time, at least one voting manager must remain, and a removed member "
+            + "cannot be added again"),
     };
 
     private static string LeaderText(RaftCore core) =>

@@ -162,7 +162,7 @@ internal sealed partial class NodeDisk(
         }));
     }
 
-    [LoggerMessage(LogLevel.Error, "another manager waits for a snapshot that cannot be read here")]
+    [LoggerMessage(LogLevel.Error, "cannot read the snapshot that another manager is waiting for")]
     private partial void LogUnreadable(Exception e);
 
     private readonly record struct Ended(Task Work, Action Then);

@@ -30,8 +30,8 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
     public async Task<Applied> ProposeAsync(Proposal proposal, CancellationToken ct)
     {
         if (proposal.Command.Length > options.MaxProposalBytes)
-            throw new ProposalException(ProposalFailure.TooLarge, $"the change has {proposal.Command.Length} bytes; "
-                + $"the limit is {options.MaxProposalBytes} bytes. Make it in smaller parts.");
+            throw new ProposalException(ProposalFailure.TooLarge, $"the change is {proposal.Command.Length} bytes; the "
+                + $"limit is {options.MaxProposalBytes} bytes. Split it into smaller changes.");
         var begin = Stopwatch.GetTimestamp();
         RaftInstruments.Waiting.Add(1);
         try
@@ -121,7 +121,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
         {
             Interlocked.Decrement(ref _waiting);
             throw new ProposalException(ProposalFailure.Overloaded,
-                $"{options.MaxWaiting} calls wait for the managers already: try again in a moment");
+                $"{options.MaxWaiting} requests are already waiting for the managers: try again in a moment");
         }
         try
         {

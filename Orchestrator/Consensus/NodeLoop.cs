@@ -96,8 +96,9 @@ internal sealed class NodeLoop
         }
         catch (TimeoutException e)
         {
-            throw new LogException(LogFailure.Stalled, $"the disk under {_options.Directory} did not finish a write "
-                + $"within {_options.StopGrace.TotalSeconds:0.#} s. The manager stops without it.", e);
+            throw new LogException(LogFailure.Stalled, $"the disk that holds {_options.Directory} did not finish a "
+                + $"write within {_options.StopGrace.TotalSeconds:0.#} s. The manager stops without waiting "
+                + "for the write.", e);
         }
         _disk.Finish();
         while (DoWhatTheCoreWants()) { } // nobody is to be heard any more

@@ -55,7 +55,7 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
         now - waiting.Change.TakenAt > options.TicksOf(options.ProposalTimeout);
 
     private static MembershipException Lost() => new(MembershipFailure.LeadershipLost,
-        "the leader changed before the managers agreed on the change: look at the list of managers, then try again");
+        "the leader changed before the membership change was committed: check the list of managers, then try again");
 
     private readonly record struct WaitingChange(LogPosition Position, NodeRequest.Change Change);
 }

@@ -76,7 +76,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         if (command.Result is { } result)
             proposal.Complete(result);
         else
-            proposal.Fail(Failed(ProposalFailure.Overloaded, "it was proposed again after too long a time", proposal));
+            proposal.Fail(Failed(ProposalFailure.Overloaded, "the proposal was retried too late", proposal));
     }
 
     /// <summary>The leader did not take a forwarded command.</summary>
@@ -120,10 +120,10 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         switch (why)
         {
             case ProposeResult.TooLarge:
-                Fail(proposal.Sequence, ProposalFailure.TooLarge, "the leader takes no command of this size");
+                Fail(proposal.Sequence, ProposalFailure.TooLarge, "the change exceeds the leader's size limit");
                 break;
             case ProposeResult.Overloaded when proposal.Copies == 0:
-                Fail(proposal.Sequence, ProposalFailure.Overloaded, "too many changes wait for a majority");
+                Fail(proposal.Sequence, ProposalFailure.Overloaded, "too many changes are waiting for a quorum");
                 break;
             default:
                 Park(proposal);
@@ -157,5 +157,5 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         failure,
         proposal.Copies == 0
             ? $"the change was not made: {why}. Try again."
-            : $"it is not known whether the change was made: {why}. Look before you try again.");
+            : $"it is not known whether the change was made: {why}. Check the current state before you try again.");
 }

@@ -23,7 +23,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
         if (_waiting >= MaxWaiting)
         {
             read.Fail(new ProposalException(ProposalFailure.Overloaded,
-                $"{MaxWaiting} reads wait for the managers already: try again in a moment"));
+                $"{MaxWaiting} reads are already waiting for the managers: try again in a moment"));
             return;
         }
         read.TakenAt = now;
@@ -75,7 +75,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
             _asked.Remove(ticket);
             _new.AddRange(question.Reads);
         }
-        var why = $"the managers did not answer within {options.ProposalTimeout.TotalSeconds:0.#} s";
+        var why = $"the managers did not respond within {options.ProposalTimeout.TotalSeconds:0.#} s";
         FailWhere(IsTooOld, ProposalFailure.Overloaded, why);
         // These stay until their index is applied, however late; their callers do not wait for that.
         foreach (var read in _answered.SelectMany(question => question.Reads).Where(IsTooOld))
@@ -106,7 +106,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     }
 
     private static ProposalException Failed(ProposalFailure failure, string why) =>
-        new(failure, $"the state could not be confirmed: {why}. Try again.");
+        new(failure, $"the cluster state could not be confirmed: {why}. Try again.");
 
     private sealed record Question(ImmutableArray<NodeRequest.Read> Reads)
     {

@@ -13,8 +13,8 @@ internal static class RaftInstruments
         "swarm_raft_snapshot_latency_seconds", "Raft snapshot create latency.");
 
     public static readonly Histogram<double> Flushes = Instruments.Seconds(
-        "swarmnet_raft_flush_seconds", "Time to put changes onto the disk, those that came together at once");
+        "swarmnet_raft_flush_seconds", "Time to flush one batch of changes to disk");
 
     public static readonly UpDownCounter<long> Waiting = Instruments.Present(
-        "swarmnet_raft_waiting_changes", "Changes of this manager that wait until a majority has them");
+        "swarmnet_raft_waiting_changes", "Changes proposed by this manager that are waiting for a quorum");
 }

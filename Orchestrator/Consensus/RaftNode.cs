@@ -113,8 +113,9 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         while (_context.Disk.HasOldKeys)
         {
             if (Time.GetElapsedTime(begin) > KeyLimit)
-                throw new ProposalException(ProposalFailure.Overloaded, "the new key is in use, but files of the old "
-                    + $"one are still there after {KeyLimit.TotalSeconds:0} s: they go with the next snapshots");
+                throw new ProposalException(ProposalFailure.Overloaded, "the new key is in use, but files encrypted "
+                    + $"with the old key still exist after {KeyLimit.TotalSeconds:0} s: they will be deleted after "
+                    + "the next snapshots");
             // Snapshots stand for entries: without a new one there is nothing to take the next one of.
             await ProposeAsync(default, CommandEnvelope.NoTerm, ct);
             await Task.Delay(KeyPause, Time, ct);
@@ -158,7 +159,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         {
             _failure = e;
             LogFatal(e);
-            await CloseAsync($"the manager stops: {e.Message}");
+            await CloseAsync($"the manager is stopping: {e.Message}");
             throw;
         }
         finally
@@ -192,9 +193,9 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     }
 
     [LoggerMessage(LogLevel.Information,
-        "log opened in {Directory} as member {Member}: snapshot of index {Snapshot}, log to index {Last}")]
+        "Raft log opened in {Directory} as member {Member}: snapshot at index {Snapshot}, last index {Last}")]
     private partial void LogOpened(string directory, MemberId member, ulong snapshot, ulong last);
 
-    [LoggerMessage(LogLevel.Critical, "the log cannot go on: the manager stops")]
+    [LoggerMessage(LogLevel.Critical, "the Raft log failed: the manager is stopping")]
     private partial void LogFatal(Exception e);
 }

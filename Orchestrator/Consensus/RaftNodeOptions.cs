@@ -123,17 +123,18 @@ public sealed record RaftNodeOptions
     private void ValidateTimes()
     {
         if (Tick < TimeSpan.FromMilliseconds(10) || Tick > TimeSpan.FromSeconds(1))
-            throw Wrong($"the tick is {Text(Tick)}: give 10 ms to 1 s");
+            throw Wrong($"the tick is {Text(Tick)}: it must be between 10 ms and 1 s");
         if (Heartbeat < Tick || Heartbeat.Ticks % Tick.Ticks != 0)
-            throw Wrong($"the heartbeat is {Text(Heartbeat)}: give a multiple of the tick, which is {Text(Tick)}");
+            throw Wrong($"the heartbeat is {Text(Heartbeat)}: it must be a multiple of the tick ({Text(Tick)})");
         if (Election < 5 * Heartbeat || Election.Ticks % Tick.Ticks != 0)
-            throw Wrong($"the election timeout is {Text(Election)}: give a multiple of the tick ({Text(Tick)}) and at "
-                + $"least five heartbeats ({Text(5 * Heartbeat)}), so that a lost message or two depose nobody");
+            throw Wrong($"the election timeout is {Text(Election)}: it must be a multiple of the tick ({Text(Tick)}) "
+                + $"and at least five heartbeats ({Text(5 * Heartbeat)}), so that one or two lost messages do not "
+                + "trigger an election");
         if (Election > TimeSpan.FromMinutes(1))
-            throw Wrong($"the election timeout is {Text(Election)}: give at most 1 min");
+            throw Wrong($"the election timeout is {Text(Election)}: it must be at most 1 min");
         if (ProposalTimeout < 3 * Election)
-            throw Wrong($"the proposal timeout is {Text(ProposalTimeout)}: give at least three election timeouts "
-                + $"({Text(3 * Election)}), so that a change of leader fails nobody");
+            throw Wrong($"the proposal timeout is {Text(ProposalTimeout)}: it must be at least three election timeouts "
+                + $"({Text(3 * Election)}), so that requests do not fail during a leader change");
     }
 
     private static string Text(TimeSpan time) => $"{time.TotalMilliseconds:0.###} ms";

@@ -28,7 +28,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         if (entry.Kind != EntryKind.Command)
             return null;
         AppliedCommand? applied = null;
-        Guarded($"entry {entry.Index} of the log", () =>
+        Guarded($"entry {entry.Index} of the Raft log", () =>
         {
             if (CommandEnvelope.IsEnvelope(entry.Payload.Span))
                 applied = Apply(entry, CommandEnvelope.Decode(entry.Payload));
@@ -55,7 +55,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
     public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
     {
         Action? put = null;
-        Guarded($"the snapshot of index {index}", () =>
+        Guarded($"the snapshot at index {index}", () =>
         {
             var length = SessionsIn(snapshot.Span);
             var sessions = length is { } bytes
@@ -107,10 +107,11 @@ internal sealed class ReplicatedState(IStateMachine machine)
             throw new InvalidDataException($"the snapshot ends after {snapshot.Length} bytes");
         if (snapshot[1] != SnapshotVersion)
             throw new InvalidDataException(
-                $"the snapshot has version {snapshot[1]}, this program knows {SnapshotVersion}");
+                $"the snapshot has version {snapshot[1]}, but this swarmnet supports version {SnapshotVersion}");
         var length = BinaryPrimitives.ReadInt32LittleEndian(snapshot[2..]);
         if (length < 0 || length > snapshot.Length - HeaderSize)
-            throw new InvalidDataException($"the snapshot's sessions have {length} of {snapshot.Length} bytes");
+            throw new InvalidDataException(
+                $"the snapshot of {snapshot.Length} bytes has an invalid session data length of {length} bytes");
         return length;
     }
 

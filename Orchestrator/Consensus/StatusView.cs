@@ -5,7 +5,8 @@ namespace Orchestrator.Consensus;
 /// <summary>Shows on the board how things stand. For the node's loop only.</summary>
 internal sealed partial class StatusView(NodeLoopContext context)
 {
-    private const string Silent = "it is connected, but does not answer: it hangs, cannot connect back, or lost data";
+    private const string Silent =
+        "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";
 
     private readonly ILogger _logger = context.Outside.Logger;
     private ImmutableArray<PeerStatus> _peers = [];
@@ -53,6 +54,6 @@ internal sealed partial class StatusView(NodeLoopContext context)
         _hasToldOfLoss |= status.LostData.Length > 0;
     }
 
-    [LoggerMessage(LogLevel.Critical, "this manager takes no part in the group any more: {Why}")]
+    [LoggerMessage(LogLevel.Critical, "this manager no longer participates in the Raft group: {Why}")]
     private partial void LogLostData(string why);
 }

@@ -27,7 +27,7 @@ internal static class NetworkAbility
         }
         catch (NetworkException e)
         {
-            return $"this host's kernel lacks what networks need: {e.Message}";
+            return $"this host's kernel lacks a feature that networks require: {e.Message}";
         }
     }
 

@@ -42,7 +42,7 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>Of a port of a single address of the host.</summary>
     private static readonly string NoRoom =
-        $"(no room: ports may name {OverlayAddresses.MostEntries} of a host's addresses)";
+        $"(limit reached: ports can be published on at most {OverlayAddresses.MostEntries} addresses of a host)";
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
@@ -208,7 +208,7 @@ internal sealed partial class NetworkWork : IDisposable
     {
         var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
         if (!IPAddress.TryParse(text, out var address))
-            throw new NetworkException("the managers have not told this node's address yet");
+            throw new NetworkException("the managers have not sent this node's address yet");
         var devices = HostDevice.Read(
             await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct));
         var device = devices.FirstOrDefault(device => device.Addresses.Contains(address));
@@ -420,18 +420,18 @@ internal sealed partial class NetworkWork : IDisposable
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "Networks are carried in {Space}")]
+    [LoggerMessage(LogLevel.Information, "Networks are routed in namespace {Space}")]
     private static partial void RouterMade(ILogger logger, string space);
 
-    [LoggerMessage(LogLevel.Warning, "Somebody removed the rules for published ports; they are back")]
+    [LoggerMessage(LogLevel.Warning, "Restored the rules for published ports, which were removed externally")]
     private static partial void RulesPutBack(ILogger logger);
 
-    [LoggerMessage(LogLevel.Debug, "Gone already, or still in use: {What}")]
+    [LoggerMessage(LogLevel.Debug, "Network resource is already removed or still in use: {What}")]
     private static partial void NotDone(ILogger logger, string what);
 
     [LoggerMessage(LogLevel.Warning, "Active UDP senders may not reach a newly published port: {Reason}")]
     private static partial void UdpFlowsStay(ILogger logger, string reason);
 
-    [LoggerMessage(LogLevel.Warning, "Clients may stay at tasks that stop: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "Clients may stay connected to tasks that are stopping: {Reason}")]
     private static partial void ClientsStay(ILogger logger, string reason);
 }

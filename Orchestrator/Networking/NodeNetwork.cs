@@ -138,7 +138,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         ImmutableArray<Attachment> joins =
         [
             .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
-                ?? throw new NetworkException($"'{text}' says of no network how it is joined")),
+                ?? throw new NetworkException($"'{text}' is not a valid network attachment")),
         ];
         await work.Connector.JoinAsync(task, pid, joins, ct);
         RoutedTask? routed;
@@ -465,12 +465,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         internal TaskCompletionSource<int> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    [LoggerMessage(LogLevel.Warning, "Networks cannot be carried: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "Cannot set up networks: {Reason}")]
     private static partial void Failed(ILogger logger, string reason, Exception? error);
 
-    [LoggerMessage(LogLevel.Warning, "After a start of this host its networks wait for a manager: {Reason}")]
+    [LoggerMessage(LogLevel.Warning,
+        "Cannot save the network state, so after a reboot this host's networks will wait for a manager: {Reason}")]
     private static partial void NotSaved(ILogger logger, string reason);
 
-    [LoggerMessage(LogLevel.Warning, "News of networks that apply to {AppliesTo} came after {Number}")]
+    [LoggerMessage(LogLevel.Warning,
+        "Received a network update for version {AppliesTo}, but this node has version {Number}")]
     private static partial void SetMissing(ILogger logger, ulong appliesTo, ulong number);
 }

@@ -81,7 +81,7 @@ internal static class TaskAttachments
         catch (FormatException e)
         {
             throw new NetworkException(
-                $"task {task.Task} has no whole address on network '{on.Name}' yet: {e.Message}", e);
+                $"task {task.Task} has no valid address on network '{on.Name}' yet: {e.Message}", e);
         }
     }
 }

@@ -71,7 +71,8 @@ public sealed record TaskFolder(
     public static void Give(string path, uint user, uint group, UnixFileMode mode)
     {
         if (Native.EffectiveUser() == 0 && Native.ChangeOwner(path, user, group) != 0)
-            throw new IOException($"cannot give {path} to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new IOException(
+                $"cannot change the owner of {path} to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
         File.SetUnixFileMode(path, mode);
     }
 

@@ -38,15 +38,15 @@ internal static class BackupFile
             var sealedBytes = await TakeWholeAsync(source, length, ct);
             var plain = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BackupKey.Changed(Place(number));
             if (content.Length + plain.Length > most)
-                throw new BackupException(BackupFault.TooLarge, $"the backup holds more than {most >> 20} MiB");
+                throw new BackupException(BackupFault.TooLarge, $"the backup contains more than {most >> 20} MiB");
             content.Write(plain);
         }
         if ((await TakeAsync(source, 1, ct)).Length > 0)
-            throw BackupKey.Changed("something follows its end");
+            throw BackupKey.Changed("there is extra data after its end");
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
 
-    private static string Place(ulong number) => $"piece {number + 1} is not what was written there";
+    private static string Place(ulong number) => $"chunk {number + 1} failed the integrity check";
 
     private static async Task<byte[]> TakeWholeAsync(Stream source, int count, CancellationToken ct)
     {

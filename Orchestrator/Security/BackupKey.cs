@@ -68,23 +68,23 @@ internal sealed class BackupKey : IDisposable
             throw CutShort();
         var version = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(Magic.Length));
         if (version != Version)
-            throw new BackupException(BackupFault.NewerVersion, $"this backup has format {version}; this version knows "
-                + $"format {Version} only: restore it with the version that made it, or a newer one");
+            throw new BackupException(BackupFault.NewerVersion, $"this backup has format {version}, but this version "
+                + $"supports only format {Version}: restore it with the version that created it, or a newer one");
         var rounds = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(RoundsOffset));
         if (!Checksum(header).AsSpan().SequenceEqual(header.AsSpan(ChecksumOffset)) || rounds is 0 or > MostRounds)
-            throw Changed("its first bytes are not those that were written");
+            throw Changed("its header failed the integrity check");
         var key = Derive(passphrase, header);
         if (BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(FingerprintOffset)) != AtRestCipher.Fingerprint(key))
-            throw new BackupException(BackupFault.WrongPassphrase, "the passphrase is not the one that this backup "
-                + "was made with: without it nobody can read the backup");
+            throw new BackupException(BackupFault.WrongPassphrase,
+                "wrong passphrase: the backup can only be read with the passphrase that it was created with");
         return Make(header, key);
     }
 
     public static BackupException CutShort() => new(BackupFault.CutShort,
-        "the backup is cut short: its end is missing. Copy it again from where it was made");
+        "the backup is truncated: its end is missing. Copy it again from its source");
 
     public static BackupException Changed(string why) => new(BackupFault.Changed,
-        $"the backup was changed or damaged since it was made: {why}. Copy it again, or use another one");
+        $"the backup was modified or damaged after it was created: {why}. Copy it again, or use another backup");
 
     public void Dispose() => Cipher.Dispose();
 

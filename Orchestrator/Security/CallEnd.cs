@@ -50,7 +50,7 @@ internal sealed class CallEnd(TimeProvider clock)
         {
             life.CancelSoon();
             if (!calling.IsCompleted)
-                throw new IOException("the connection is lost, and its end as well");
+                throw new IOException("the connection was lost and did not close in time");
             await calling;
         }
     }

@@ -97,8 +97,8 @@ public sealed class CertificateAuthority : IDisposable
         {
             throw new PeerException(
                 PeerProblem.Clock,
-                $"the cluster's CA counts from {validity}, and on this manager it is {Validity.Text(now)}: "
-                + "its clock is wrong");
+                $"the cluster's CA is valid from {validity}, but the time on this manager is {Validity.Text(now)}: the "
+                + "manager's clock is wrong");
         }
         using var certificate = request.Create(
             Certificate.SubjectName,

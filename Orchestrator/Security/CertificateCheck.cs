@@ -9,7 +9,7 @@ internal static class CertificateCheck
     public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     public const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
 
-    private const string SetClocks = "set both clocks right, for example with chrony or systemd-timesyncd";
+    private const string SetClocks = "synchronize both clocks, for example with chrony or systemd-timesyncd";
 
     /// <summary>What is wrong with a manager's certificate; null when nothing is.</summary>
     /// <param name="cluster">null when the caller does not know its cluster's id yet</param>
@@ -40,10 +40,12 @@ internal static class CertificateCheck
                 PeerProblem.WrongCluster, "the certificate is not from this cluster's certificate authority");
         }
         if (PeerIdentity.Of(shown) is not { } peer)
-            return new PeerException(PeerProblem.WrongCluster, $"the certificate names no node: {shown.Subject}");
+            return new PeerException(PeerProblem.WrongCluster,
+                $"the certificate does not identify a node: {shown.Subject}");
         return cluster is null || peer.ClusterId == cluster
             ? null
-            : new PeerException(PeerProblem.WrongCluster, $"the certificate is of another cluster, {peer.ClusterId}");
+            : new PeerException(PeerProblem.WrongCluster,
+                $"the certificate belongs to another cluster, {peer.ClusterId}");
     }
 
     /// <summary>Trusts the one given root only: no system roots, no downloads, no revocation lists.</summary>
@@ -81,10 +83,10 @@ internal static class CertificateCheck
         if (wrong.Contains(now))
             return null;
         return new PeerException(PeerProblem.Clock, now < wrong.NotBefore
-            ? $"the clocks of this host and {whose} differ: here it is {Validity.Text(now)}, but the certificate of "
-                + $"{whose} is not valid before {Validity.Text(wrong.NotBefore)}; {SetClocks}"
-            : $"the certificate of {whose} expired at {Validity.Text(wrong.NotAfter)}, and here it is "
-                + $"{Validity.Text(now)}: the clocks of this host and {whose} differ, or it was not renewed in time; "
-                + SetClocks);
+            ? $"the clocks of this host and {whose} differ: the time on this host is {Validity.Text(now)}, but the "
+                + $"certificate of {whose} is not valid before {Validity.Text(wrong.NotBefore)}; {SetClocks}"
+            : $"the certificate of {whose} expired at {Validity.Text(wrong.NotAfter)}, and the time on this host is "
+                + $"{Validity.Text(now)}: the clocks of this host and {whose} differ, or the certificate was not "
+                + "renewed in time; " + SetClocks);
     }
 }

@@ -29,9 +29,9 @@ public static class ClusterCa
         ca.Dispose();
         throw new PeerException(
             PeerProblem.WrongCluster,
-            $"the cluster at {manager.Authority} is not the one this token was made for "
-            + "(the digest of its CA differs): check the address, and get the token anew on a "
-            + "manager of that cluster; the token was not sent");
+            $"the cluster at {manager.Authority} is not the one this token was created for (the digest of its CA "
+            + "differs): check the address, and get the token again from a manager of that cluster; the token "
+            + "was not sent");
     }
 
     private static async Task<string> GetAsync(HttpClient client, CancellationToken ct)
@@ -47,7 +47,7 @@ public static class ClusterCa
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw new PeerException(
-                PeerProblem.Unreachable, $"the manager at {client.BaseAddress!.Authority} does not answer in time", e);
+                PeerProblem.Unreachable, $"the manager at {client.BaseAddress!.Authority} did not respond in time", e);
         }
     }
 
@@ -64,5 +64,5 @@ public static class ClusterCa
     }
 
     private static PeerException NotAManager(Uri manager, Exception e) => new(
-        PeerProblem.NotAManager, $"what listens at {manager.Authority} does not answer as a manager: {e.Message}", e);
+        PeerProblem.NotAManager, $"the server at {manager.Authority} did not respond as a manager: {e.Message}", e);
 }

@@ -27,8 +27,9 @@ public sealed class ClusterConnector
         {
             throw new PeerException(
                 PeerProblem.OwnCertificateExpired,
-                $"this node's certificate expired at {Validity.Text(current.Validity.NotAfter)}, and here it is "
-                + $"{Validity.Text(clock.GetUtcNow())}: set the clock right if it is wrong, or leave and join again");
+                $"this node's certificate expired at {Validity.Text(current.Validity.NotAfter)}, and the time on this "
+                + $"host is {Validity.Text(clock.GetUtcNow())}: correct the clock if it is wrong, or leave the cluster "
+                + "and join again");
         }
         return TlsPolicy.ForClient(current, clock, refused);
     });
@@ -97,14 +98,14 @@ public sealed class ClusterConnector
         {
             throw new PeerException(
                 PeerProblem.Unreachable,
-                $"cannot reach the manager at {at}: no answer in {limit.TotalSeconds:0.#} s", e);
+                $"cannot reach the manager at {at}: no response within {limit.TotalSeconds:0.#} s", e);
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             throw refusal is null
                 ? new PeerException(
-                    PeerProblem.NotAManager, $"what listens at {at} does not answer as a manager: {e.Message}", e)
-                : new PeerException(refusal.Problem, $"the manager at {at} is refused: {refusal.Message}", e);
+                    PeerProblem.NotAManager, $"the server at {at} did not respond as a manager: {e.Message}", e)
+                : new PeerException(refusal.Problem, $"cannot verify the manager at {at}: {refusal.Message}", e);
         }
     }
 

@@ -67,13 +67,13 @@ public sealed class JoinToken
         if (!text.StartsWith(Prefix, StringComparison.Ordinal))
             return $"a join token starts with {Prefix}; `swarmnet join-token worker` on a manager shows it";
         if (text.Length != Length)
-            return $"the join token has {text.Length} characters instead of {Length}; copy it as a whole";
+            return $"the join token has {text.Length} characters instead of {Length}; copy the whole token";
         var separator = Prefix.Length + DigestLength;
         return text[separator] == '-'
             && Base36.IsText(text[Prefix.Length..separator], DigestLength)
             && Base36.IsText(text[(separator + 1)..], SecretLength)
                 ? ""
-                : "the join token has characters that no token has (0-9 and a-z only); copy it as a whole";
+                : "the join token contains invalid characters (only 0-9 and a-z are allowed); copy the whole token";
     }
 
     private static string DigestOf(X509Certificate2 ca) =>

@@ -28,8 +28,8 @@ public static class LocalAddresses
         return IPAddress.IsLoopback(plain) ? "a loopback address"
             : plain.IsIPv6LinkLocal || LinkLocal.Contains(plain) ? "a link-local address"
             : plain.IsIPv6Multicast || Multicast.Contains(plain) ? "a multicast address"
-            : Unrouted.Any(network => network.Contains(plain)) ? "no address of a host"
-            : own.Any(one => Plain(one).Equals(plain)) ? "an address of a manager itself"
+            : Unrouted.Any(network => network.Contains(plain)) ? "a reserved address"
+            : own.Any(one => Plain(one).Equals(plain)) ? "a manager's own address"
             : null;
     }
 

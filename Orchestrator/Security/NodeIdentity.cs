@@ -64,7 +64,7 @@ public sealed class NodeIdentity : IDisposable
         try
         {
             if (CertificateCheck.OfNode(shown, ca, null, CertificateCheck.ClientAuthentication) is { } problem)
-                throw new InvalidDataException($"the node's certificate is refused: {problem.Message}", problem);
+                throw new InvalidDataException($"the node's certificate is not valid: {problem.Message}", problem);
             if (!PemText.Belong(shown, key))
                 throw new InvalidDataException("the node's key does not belong to the node's certificate");
             return new NodeIdentity(PeerIdentity.Of(shown)!, shown.CopyWithPrivateKey(key), ca);

@@ -107,8 +107,8 @@ public sealed partial class WebCertificate : IDisposable
             or UnauthorizedAccessException)
         {
             throw new InvalidDataException(
-                $"{_certificatePath} and {_keyPath} are no certificate and its key (PEM, without a password): "
-                + e.Message, e);
+                $"{_certificatePath} and {_keyPath} are not a valid certificate and key pair (PEM, "
+                + "without a password): " + e.Message, e);
         }
     }
 
@@ -134,6 +134,6 @@ public sealed partial class WebCertificate : IDisposable
         Read();
     }
 
-    [LoggerMessage(LogLevel.Warning, "the certificate for browsers stays as it was: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "cannot reload the HTTPS certificate, keeping the current one: {Reason}")]
     private static partial void LogKept(ILogger logger, string reason);
 }

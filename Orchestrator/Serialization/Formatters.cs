@@ -32,7 +32,7 @@ internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : 
         ulong => UInt64Formatter.Instance,
         double => DoubleFormatter.Instance,
         TimeSpan => TimeSpanFormatter.Instance,
-        _ => throw new NotSupportedException($"{typeof(T)} is no basic type"),
+        _ => throw new NotSupportedException($"{typeof(T)} is not a basic type"),
     };
 }
 
@@ -117,7 +117,7 @@ internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
             8 when BinaryPrimitives.ReadUInt64BigEndian(content) is var both =>
                 ((long)(both & ((1UL << SecondBits) - 1)), (uint)(both >> SecondBits)),
             12 => (BinaryPrimitives.ReadInt64BigEndian(content[4..]), BinaryPrimitives.ReadUInt32BigEndian(content)),
-            var length => throw new InvalidDataException($"{length} bytes are no timestamp"),
+            var length => throw new InvalidDataException($"{length} bytes are not a valid timestamp"),
         };
         if (nanoseconds >= NanosecondsPerSecond || seconds < MinSeconds || seconds > MaxSeconds)
             throw new InvalidDataException("a timestamp is out of range");
@@ -253,7 +253,7 @@ internal static class UnionTag
         : throw new InvalidDataException($"{union} is written as [tag, value], but there are {slots} values");
 
     public static InvalidDataException Unknown(long tag, string union) =>
-        new($"{union} has no member with tag {tag}: is the writer newer?");
+        new($"{union} has no member with tag {tag}: the data may have been written by a newer version");
 
     public static NotSupportedException Missing(Type type, Type union) =>
         new($"{type} has no [Union] tag in {union}");

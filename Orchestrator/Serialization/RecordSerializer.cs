@@ -50,7 +50,7 @@ public static class RecordSerializer
             var value = formatter.Deserialize(ref reader, Options);
             return reader.End
                 ? value
-                : throw new InvalidDataException($"{bytes.Length - reader.Consumed} bytes too many");
+                : throw new InvalidDataException($"{bytes.Length - reader.Consumed} unexpected trailing bytes");
         }
         catch (Exception e) when (ProblemOf(e) is { } problem)
         {

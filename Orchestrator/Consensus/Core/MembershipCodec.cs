@@ -41,7 +41,8 @@ internal static class MembershipCodec
     {
         if (TryDecode(bytes, out var membership))
             return membership;
-        throw new InvalidDataException("these bytes are not a membership: damaged, or of a newer version");
+        throw new InvalidDataException(
+            "the membership data is invalid: it is damaged or was written by a newer version");
     }
 
     /// <returns>false: not the bytes of a membership</returns>
@@ -62,7 +63,7 @@ internal static class MembershipCodec
     {
         var bytes = Text.GetBytes(text);
         if (bytes.Length > ushort.MaxValue)
-            throw new ArgumentException($"a member's text has {bytes.Length} bytes; at most {ushort.MaxValue} fit");
+            throw new ArgumentException($"a member field is {bytes.Length} bytes; the limit is {ushort.MaxValue}");
         writer.Write((ushort)bytes.Length);
         writer.Write(bytes);
     }

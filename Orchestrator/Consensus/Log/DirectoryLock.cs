@@ -53,8 +53,8 @@ public sealed class DirectoryLock : IDisposable
         var text = new byte[16];
         var length = RandomAccess.Read(file, text, 0);
         var holder = length > 0 ? $"process {Encoding.ASCII.GetString(text, 0, length)}" : "another process";
-        return new LogException(LogFailure.InUse, $"data directory {directory} is in use by {holder}. "
-            + "Stop that one, or give this one a directory of its own.");
+        return new LogException(LogFailure.InUse,
+            $"data directory {directory} is in use by {holder}. Stop that process, or use a different data directory.");
     }
 
     private static LogException Failed(string verb, string path) => new(

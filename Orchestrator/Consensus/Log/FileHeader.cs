@@ -37,8 +37,8 @@ internal static class FileHeader
             return null;
         var version = BinaryPrimitives.ReadUInt32LittleEndian(source[8..]);
         if (version > Version)
-            throw new LogException(LogFailure.NewerVersion, $"{path} has format version {version}, this program "
-                + $"reads versions up to {Version}: a newer swarmnet wrote the directory. Start that version, or a "
+            throw new LogException(LogFailure.NewerVersion, $"{path} has format version {version}, but this swarmnet "
+                + $"reads only versions up to {Version}: a newer swarmnet wrote the directory. Start that version or a "
                 + "later one. Nothing was changed.");
         return version == 0 ? null : version;
     }

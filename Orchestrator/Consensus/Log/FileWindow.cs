@@ -73,7 +73,8 @@ internal sealed class FileWindow : IDisposable
             throw Failed(e);
         }
         if (_filled < wanted)
-            throw new LogException(LogFailure.InputOutput, $"cannot read {Path}: it became shorter meanwhile");
+            throw new LogException(LogFailure.InputOutput,
+                $"cannot read {Path}: the file was truncated while it was being read");
     }
 
     private LogException Failed(Exception e) => new(

@@ -46,8 +46,8 @@ internal sealed class LogKeys
         if (File.Exists(path))
             return new LogKeys(path, disk, random, Parse(AtomicFile.Read(path), path));
         if (!mayCreate)
-            throw new LogException(LogFailure.KeyMissing, $"the file {path} is missing: the log beside it is "
-                + "encrypted and cannot be read without. Nothing was changed. Put the file back if it was moved. "
+            throw new LogException(LogFailure.KeyMissing, $"the key file {path} is missing: the Raft log is encrypted "
+                + "and cannot be read without it. Nothing was changed. Put the file back if it was moved. "
                 + Corruption.WayOut);
         var keys = new LogKeys(path, disk, random, []);
         keys.Save([LogKey.Make(random)]);
@@ -56,8 +56,8 @@ internal sealed class LogKeys
 
     /// <exception cref="LogException">the key is not there</exception>
     public LogKey Find(ulong id, string path) => Array.Find(_keys, key => key.Id == id)
-        ?? throw new LogException(LogFailure.KeyMissing, $"{path} is encrypted with key {id:x}, which {_path} does "
-            + "not hold. Nothing was changed. Files of another directory or another time were mixed. "
+        ?? throw new LogException(LogFailure.KeyMissing, $"{path} is encrypted with key {id:x}, which is not in "
+            + $"{_path}. Nothing was changed. Files from different directories or different points in time were mixed. "
             + Corruption.WayOut);
 
     /// <param name="id">0: the file needs no key</param>
@@ -105,7 +105,7 @@ internal sealed class LogKeys
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan()[^4..]) == Crc32C.Of(bytes.AsSpan()[..^4]);
         var count = intact ? BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(FileHeader.Size)) : 0;
         if (count is < 1 or > MostKeys || bytes.Length != KeysOffset + (count * AtRestCipher.KeySize) + sizeof(uint))
-            throw Corruption.At(path, 0, "the keys of the log are damaged, which cannot be read without them");
+            throw Corruption.At(path, 0, "the key file is damaged, and the log cannot be read without it");
         return [.. bytes[KeysOffset..^4].Chunk(AtRestCipher.KeySize).Select(key => new LogKey(key))];
     }
 }

@@ -62,22 +62,23 @@ internal sealed partial class LogRecovery
     {
         if (_found is [var first, ..] && first > snapshot.Index + 1)
             throw Corruption.In(_home.Directory, snapshot.Index == 0
-                ? $"the oldest entry has index {first}, and there is no snapshot of those before it"
+                ? $"the oldest entry has index {first}, and no snapshot covers the earlier entries"
                 : $"the oldest entry has index {first}, and the snapshot ends at {snapshot.Index}");
     }
 
     private void RequireEnd(LogStart start)
     {
         if (Math.Max(LastIndex, start.Snapshot.Index) < start.MustReach)
-            throw Corruption.In(_home.Directory, $"the snapshot of index {start.MustReach} is damaged, and the log "
-                + $"reaches only to index {LastIndex}");
+            throw Corruption.In(_home.Directory,
+                $"the snapshot at index {start.MustReach} is damaged, and the log ends at index {LastIndex}");
     }
 
     private void ReadSegment(ulong first, LogPosition snapshot, Action<LogEntry> replay)
     {
         using var file = SegmentFile.Open(_home, first);
         if (_segments.Count > 0 && first != LastIndex + 1)
-            throw Corruption.At(file.Window.Path, 0, $"it begins with index {first} where {LastIndex + 1} belongs");
+            throw Corruption.At(file.Window.Path, 0,
+                $"the segment begins with index {first}, expected {LastIndex + 1}");
         var isLast = first == _found[^1];
         var scan = new SegmentScan(file, LastTerm);
         var isWhole = scan.Read(isLast, entry =>
@@ -135,16 +136,16 @@ internal sealed partial class LogRecovery
         _home.Disk.FlushDirectory(_home.Directory);
     }
 
-    [LoggerMessage(LogLevel.Warning, "{Path} was created in a crash and holds no entry: deleted")]
+    [LoggerMessage(LogLevel.Warning, "Deleted {Path}, which was left by a crash and contains no entries")]
     private partial void LogUnborn(string path);
 
     [LoggerMessage(LogLevel.Warning,
-        "{Path}: a crash cut a write short; dropped {Bytes} bytes from offset {Offset}, none of them acknowledged; "
-        + "the log ends at index {LastIndex}")]
+        "{Path}: a crash interrupted a write; dropped {Bytes} unacknowledged bytes from offset {Offset}; the log ends "
+        + "at index {LastIndex}")]
     private partial void LogTorn(string path, long offset, long bytes, ulong lastIndex);
 
     [LoggerMessage(LogLevel.Warning,
-        "the log in {Directory} does not contain the snapshot of index {Snapshot} and term {Term}: it starts anew "
-        + "behind it")]
+        "the Raft log in {Directory} does not contain the snapshot at index {Snapshot} and term {Term}: the log "
+        + "restarts after that snapshot")]
     private partial void LogSuperseded(string directory, ulong snapshot, ulong term);
 }

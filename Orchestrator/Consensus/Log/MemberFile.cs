@@ -38,7 +38,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
     public LoadedMember? Load(StoredMember assumed)
     {
         if (File.Exists(_path))
-            return Parse(AtomicFile.Read(_path), assumed) ?? throw Corruption.At(_path, 0, "the checksum does not fit");
+            return Parse(AtomicFile.Read(_path), assumed) ?? throw Corruption.At(_path, 0, "checksum mismatch");
         if (DataFiles.Indexes(directory, DataFiles.SegmentSuffix) is []
             && DataFiles.Indexes(directory, DataFiles.SnapshotSuffix) is [])
             return null;

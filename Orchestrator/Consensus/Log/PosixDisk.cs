@@ -11,9 +11,10 @@ internal sealed class PosixDisk : ILogDisk
     public PosixDisk()
     {
         if (LibC.FDataSync(-1) != -1)
-            throw new LogException(LogFailure.FlushFailed, "this system does not say when a flush fails: an impossible "
-                + "one succeeded. Nothing could be promised, so nothing is written. Look for what stands between the "
-                + "daemon and the kernel (eatmydata, LD_PRELOAD, a sandbox) and start it without.");
+            throw new LogException(LogFailure.FlushFailed, "this system does not report failed flushes: a test flush "
+                + "that must fail succeeded. Durability cannot be guaranteed, so nothing is written. Check what "
+                + "intercepts the daemon's system calls (eatmydata, LD_PRELOAD, a sandbox) and start the "
+                + "daemon without it.");
     }
 
     public DiskFile Create(string path) => OpenWith(path, LibC.WriteOnly | LibC.Create | LibC.Exclusive);
@@ -92,8 +93,8 @@ internal sealed class PosixDisk : ILogDisk
     private static LogException FlushFailed(string path)
     {
         var reason = Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
-        return new LogException(LogFailure.FlushFailed, $"the disk did not keep what was written: "
-            + $"flush of {path} failed: {reason}. The manager stops and does not try again, because the system "
-            + "may have dropped the data. Check the disk (kernel log, free space) before you start it.");
+        return new LogException(LogFailure.FlushFailed, $"the disk did not persist a write: flush of {path} failed: "
+            + $"{reason}. The manager stops and does not retry, because the system may have dropped the data. Check "
+            + "the disk (kernel log, free space) before you start the manager again.");
     }
 }

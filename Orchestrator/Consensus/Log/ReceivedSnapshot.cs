@@ -86,9 +86,9 @@ internal sealed class ReceivedSnapshot : IDisposable
             && snapshot.Position == Position)
             return snapshot;
         Delete();
-        throw new LogException(LogFailure.Corrupt, $"the snapshot of index {Position.Index} that the leader sent is "
-            + $"not intact: its checksum does not fit. {_path} is deleted, nothing else was changed. Start the manager "
-            + "again: it asks for the snapshot anew. If that fails again, look at the leader's disk.");
+        throw new LogException(LogFailure.Corrupt, $"the snapshot at index {Position.Index} that the leader sent is "
+            + $"corrupt: checksum mismatch. {_path} was deleted; nothing else was changed. Restart the manager to "
+            + "request the snapshot again. If that also fails, check the leader's disk.");
     }
 
     public void Delete()

@@ -28,8 +28,8 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
                 continue;
             if (isLast && Damage.IsTornTail(_window, End))
                 return false;
-            throw Corrupt(End, isLast ? $"the record of index {NextIndex} is damaged, and not by a crash in a write"
-                : $"the record of index {NextIndex} is damaged or cut off, and later segments exist");
+            throw Corrupt(End, isLast ? $"the record at index {NextIndex} is damaged, and not by an interrupted write"
+                : $"the record at index {NextIndex} is damaged or truncated, and later segments exist");
         }
         return true;
     }
@@ -40,7 +40,7 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
     {
         while (NextIndex <= index)
             if (End >= _window.Length || !TryReadRecord(null))
-                throw Corrupt(End, $"the record of index {NextIndex} was written and is damaged");
+                throw Corrupt(End, $"the record at index {NextIndex} was damaged after it was written");
     }
 
     private bool TryReadRecord(Action<LogEntry>? replay)
@@ -62,18 +62,18 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
 
     private byte[] Payload(ReadOnlySpan<byte> record, in RecordHeader header) =>
         RecordFormat.Payload(record, header, file.Cipher)
-            ?? throw Corrupt(End, $"the record of index {NextIndex} was changed by someone without its key");
+            ?? throw Corrupt(End, $"the record at index {NextIndex} was modified without the encryption key");
 
     private void RequireSequence(RecordHeader header)
     {
         if (header.Index != NextIndex)
-            throw Corrupt(End, $"it has index {header.Index} where {NextIndex} belongs");
+            throw Corrupt(End, $"the record has index {header.Index}, expected {NextIndex}");
         if (header.Term < LastTerm)
-            throw Corrupt(End, $"its term {header.Term} is lower than {LastTerm} before it");
+            throw Corrupt(End, $"the record's term {header.Term} is lower than the previous term {LastTerm}");
         if (header.BatchOffset < LastBatch || header.BatchOffset > End)
-            throw Corrupt(End, $"its batch offset {header.BatchOffset} cannot be");
+            throw Corrupt(End, $"the record has an invalid batch offset {header.BatchOffset}");
         if (!Enum.IsDefined(header.Kind))
-            throw Corrupt(End, $"its kind {(byte)header.Kind} is unknown");
+            throw Corrupt(End, $"the record has an unknown kind {(byte)header.Kind}");
     }
 
     private LogException Corrupt(long offset, string what) => Corruption.At(_window.Path, offset, what);

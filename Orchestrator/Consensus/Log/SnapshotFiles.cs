@@ -116,10 +116,10 @@ internal sealed partial class SnapshotFiles(LogHome home)
 
     private ImmutableArray<ulong> Indexes() => DataFiles.Indexes(home.Directory, DataFiles.SnapshotSuffix);
 
-    [LoggerMessage(LogLevel.Error, "the snapshot {Path} is damaged; the one before it and the log are used instead")]
+    [LoggerMessage(LogLevel.Error, "the snapshot {Path} is damaged; using the previous snapshot and the log instead")]
     private partial void LogDamaged(string path);
 
-    [LoggerMessage(LogLevel.Warning, "the snapshot {Path} is of another group of managers than this one: deleted")]
+    [LoggerMessage(LogLevel.Warning, "deleted the snapshot {Path}, which belongs to a different Raft group")]
     private partial void LogForeign(string path);
 
     [LoggerMessage(LogLevel.Warning, "the snapshot {Path} is superseded and its key was rotated out: deleted")]

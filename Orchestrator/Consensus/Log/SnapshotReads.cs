@@ -71,7 +71,7 @@ internal sealed class SnapshotReads(LogHome home) : IDisposable
     }
 
     private static LogException Damaged(string path) => new(LogFailure.Corrupt, $"the snapshot {path} cannot be read: "
-        + "its bytes changed on the disk. It is not sent to other managers. Check the disk.");
+        + "it was corrupted on disk. It is not sent to other managers. Check the disk.");
 
     private sealed record OpenSnapshot(ulong Index, SealedReader Reader, Membership Membership);
 }

@@ -48,8 +48,8 @@ internal sealed class StorageOpening
         LogDirectory.Create(_disk, _directory);
         using var held = DirectoryLock.Acquire(_directory);
         if (Directory.EnumerateFiles(_directory).Any(path => Path.GetFileName(path) != DataFiles.Lock))
-            throw new LogException(LogFailure.InUse, $"{_directory} holds files of another log. Nothing was changed. "
-                + "Name a directory that is empty or does not exist.");
+            throw new LogException(LogFailure.InUse, $"{_directory} contains files of another Raft log. Nothing was "
+                + "changed. Specify a directory that is empty or does not exist.");
         var home = Home(mayCreateKeys: true, NullLogger.Instance);
         SnapshotFile.Write(home, snapshot.Position.Index, SnapshotFiles.Content(snapshot));
         _memberFile.Save(NewMember with { HardState = new HardState(snapshot.Position.Term, MemberId.None) });
@@ -102,7 +102,7 @@ internal sealed class StorageOpening
         var loaded = _memberFile.Load(NewMember);
         if (loaded is { } known && known.Member.Node != _options.Node)
             throw new LogException(LogFailure.WrongMember, $"data directory {_directory} belongs to member "
-                + $"{known.Member.Node}, this is {_options.Node}. Give each member a directory of its own.");
+                + $"{known.Member.Node}, but this member is {_options.Node}. Give each member its own directory.");
         Invariant.Require(loaded is not { IsFirstFormat: true } || _options.IfNew.First.Members is [{ Votes: true }],
             "format 1 is a single manager's");
         return loaded;

@@ -20,5 +20,5 @@ internal sealed class NoPeers : IPeerTransport
         // There is nobody to hear it.
     }
 
-    public PeerLink LinkTo(MemberId member) => new(false, "this manager has no connections to others");
+    public PeerLink LinkTo(MemberId member) => new(false, "this manager has no connections to other managers");
 }

@@ -132,13 +132,13 @@ internal static class PeerCodec
     private static ImmutableArray<LogEntry> EntriesOf(PeerFrame frame)
     {
         if (frame.Index > ulong.MaxValue - (ulong)frame.Entries.Length)
-            throw new InvalidDataException($"entries behind index {frame.Index}");
+            throw new InvalidDataException($"the entries after index {frame.Index} overflow the index range");
         var entries = ImmutableArray.CreateBuilder<LogEntry>(frame.Entries.Length);
         foreach (var entry in frame.Entries)
         {
             var kind = (EntryKind)entry.Kind;
             if ((int)kind != entry.Kind || !Enum.IsDefined(kind))
-                throw new InvalidDataException($"an entry of kind {entry.Kind}, which this version does not know");
+                throw new InvalidDataException($"entry kind {entry.Kind} is not supported by this version");
             entries.Add(new LogEntry(frame.Index + (ulong)entries.Count + 1, entry.Term, kind, entry.Payload));
         }
         return entries.MoveToImmutable();
@@ -149,7 +149,7 @@ internal static class PeerCodec
         var total = AtLeastZero(frame.Total);
         if (AtLeastZero(frame.Offset) > total - frame.Bytes.Length)
             throw new InvalidDataException(
-                $"a piece of {frame.Bytes.Length} bytes at {frame.Offset} of a snapshot of {total} bytes");
+                $"invalid chunk of {frame.Bytes.Length} bytes at offset {frame.Offset} in a snapshot of {total} bytes");
         var position = new LogPosition(frame.Index, frame.IndexTerm);
         return new Message.SnapshotChunk(from, to, frame.Term, position, frame.Offset, total, frame.Bytes)
         {
@@ -164,5 +164,5 @@ internal static class PeerCodec
     }
 
     private static long AtLeastZero(long value) =>
-        value >= 0 ? value : throw new InvalidDataException($"{value} where only 0 and more makes sense");
+        value >= 0 ? value : throw new InvalidDataException($"invalid value {value}: it must be 0 or greater");
 }

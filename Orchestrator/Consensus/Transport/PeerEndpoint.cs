@@ -54,7 +54,7 @@ internal static partial class PeerEndpoint
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         limit.CancelAfter(HelloTimeout);
         return await FrameStream.ReadFrameAsync<PeerHello>(context.Request.Body, PeerHello.MaxBytes, limit.Token)
-            ?? throw new InvalidDataException("the stream ended before it said whose it is");
+            ?? throw new InvalidDataException("the stream ended before the sender identified itself");
     }
 
     [LoggerMessage(LogLevel.Debug, "Refused a manager's stream from {Address}: {Why}")]

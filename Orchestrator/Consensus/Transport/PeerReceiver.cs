@@ -28,13 +28,13 @@ internal sealed class PeerReceiver(
         var status = self();
         if (peer is not { IsManager: true })
             throw new PeerRefusedException(403,
-                "only managers take part in the managers' group: connect with a manager's certificate");
+                "only managers can participate in the Raft group: connect with a manager's certificate");
         if (hello.Protocol != PeerHello.CurrentProtocol)
-            throw new PeerRefusedException(400, $"this manager speaks version {PeerHello.CurrentProtocol} of the "
-                + $"managers' protocol, not {hello.Protocol}: run the same version of swarmnet on all managers");
+            throw new PeerRefusedException(400, $"this manager uses version {PeerHello.CurrentProtocol} of the manager "
+                + $"protocol, not {hello.Protocol}: run the same version of swarmnet on all managers");
         if (hello.Incarnation != status.Membership.Incarnation)
             throw new PeerRefusedException(410, "this member belongs to another incarnation of the cluster, from "
-                + "before a recovery by force: let it leave and join again");
+                + "before a forced recovery: the node must leave the cluster and join again");
         if (hello.To != status.Self.Value)
             throw new PeerRefusedException(421, $"this is member {status.Self}, not {new MemberId(hello.To)}: "
                 + "another manager had this address before");
@@ -66,8 +66,8 @@ internal sealed class PeerReceiver(
         // A member that is not known here may be a new one: the news of it is still on its way.
         var known = status.Membership.Find(from) ?? status.Committed.Find(from);
         if (known is not null && known.Node != peer.NodeId.Value)
-            throw new PeerRefusedException(403, $"member {from} is node {known.Node}, but the certificate is of node "
-                + $"{peer.NodeId}");
+            throw new PeerRefusedException(403,
+                $"member {from} is node {known.Node}, but the certificate belongs to node {peer.NodeId}");
     }
 
     /// <summary>Not before its removal is committed: until then the others may need it to get there.</summary>
@@ -75,9 +75,9 @@ internal sealed class PeerReceiver(
     {
         if (status.Removed.Contains(from))
             throw new PeerRefusedException(410,
-                $"member {from} was removed from the managers: let this host leave and join again");
+                $"member {from} was removed from the Raft group: this host must leave the cluster and join again");
         if (!IsManager(peer))
-            throw new PeerRefusedException(403, $"node {peer.NodeId} is not a manager (any more), though its "
-                + "certificate says so: it renews that, or was removed from the cluster");
+            throw new PeerRefusedException(403, $"node {peer.NodeId} has a manager certificate but is not a manager: "
+                + "its certificate is being renewed, or the node was removed from the cluster");
     }
 }

@@ -99,7 +99,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
         {
             var end = new CallEnd(_context.Time);
             await end.AwaitAsync(life => RunAsync(end, () => wasUp = Opened(), life), ct);
-            LogOnce("it has closed the connection");
+            LogOnce("the remote manager closed the connection");
         }
         catch (Exception) when (ct.IsCancellationRequested)
         {

@@ -81,7 +81,7 @@ internal sealed class PeerStream : IDisposable
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new IOException($"it did not answer within {_options.OpenTimeout.TotalSeconds:0.#} s");
+            throw new IOException($"no response within {_options.OpenTimeout.TotalSeconds:0.#} s");
         }
     }
 

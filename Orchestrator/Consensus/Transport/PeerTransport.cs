@@ -81,7 +81,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     public void Send(Message message) => _senders.GetValueOrDefault(message.To)?.Queue.Add(message);
 
     public PeerLink LinkTo(MemberId member) =>
-        (_senders.GetValueOrDefault(member)?.Link ?? new PeerLink(false, "its address is not known")) with
+        (_senders.GetValueOrDefault(member)?.Link ?? new PeerLink(false, "the manager's address is unknown")) with
         {
             Format = _connected.GetValueOrDefault(member)?.Format ?? 0,
         };

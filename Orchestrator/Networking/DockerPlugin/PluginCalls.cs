@@ -42,7 +42,7 @@ internal sealed class PluginCalls(
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
             // An engine that lost our answer may repeat its call without the body.
-            return Refuse($"{request.Path} came without what it needs: {e.Message}");
+            return Refuse($"the {request.Path} request lacks required data: {e.Message}");
         }
 
         string Refuse(string error)
@@ -119,11 +119,11 @@ internal sealed class PluginCalls(
     private Attachment Own(string text)
     {
         var attachment = Attachment.Parse(text)
-            ?? throw new PluginException($"the option {LabelNames.AttachOption} is not one of swarmnet's: '{text}'");
+            ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
         if (!names.Current.Askers.ContainsKey(attachment.Address.ToString()))
             throw new PluginException(
-                $"the address {attachment.Address} is not this container's any more: its task has ended; "
-                + "swarmnet starts another one when the service needs it");
+                $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
+                + "starts a new task if the service needs one");
         return attachment;
     }
 
@@ -131,7 +131,7 @@ internal sealed class PluginCalls(
     {
         var endpoint = Endpoint(call);
         if (await connector.FindAsync(endpoint, ct) is not { } attachment)
-            throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} is gone");
+            throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
         var origin = DnsOrigin.Of(names.Current, attachment.Address, _ => null);
         if (attachment.IsGate && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
             await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
@@ -191,7 +191,7 @@ internal sealed class PluginCalls(
         var id = Text(call, "EndpointID");
         return id.Length >= ShortestId && id.All(char.IsAsciiLetterOrDigit)
             ? id
-            : throw new PluginException($"'{id}' is no id of an endpoint");
+            : throw new PluginException($"'{id}' is not a valid endpoint ID");
     }
 
     private static string Text(JsonElement item, string name) =>

@@ -25,7 +25,7 @@ public sealed record GuestAnswer(string Attachment = "", string Error = "")
 {
     /// <summary>On a network that is for tasks only.</summary>
     public const string NotAttachable =
-        "containers join this network as tasks of a service; make it with --attachable for others";
+        "only service tasks can join this network; create the network with --attachable to allow other containers";
 }
 
 [JsonSerializable(typeof(GuestQuestion))]
@@ -50,15 +50,16 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
         catch (Exception e) when (e is IOException or SocketException or JsonException)
         {
             throw new PluginException(
-                "this network's addresses come from swarmnet, whose daemon does not answer: "
-                + "start it (systemctl start swarmnet) and try again", e);
+                "the swarmnet daemon, which assigns this network's addresses, is not responding: start it (systemctl "
+                + "start swarmnet) and try again", e);
         }
 
         // The engine stores the text. The driver's name in it tells the daemon which containers to start again.
         if (answer.Error.Length > 0)
             throw new PluginException($"swarmnet: {answer.Error}");
         return Attachment.Parse(answer.Attachment)
-            ?? throw new PluginException($"swarmnet's daemon answered '{answer.Attachment}', which is no address");
+            ?? throw new PluginException(
+                $"the swarmnet daemon returned '{answer.Attachment}', which is not a valid address");
     }
 
     /// <summary>Nobody minds when the daemon is away: it looks at what is there when it starts.</summary>
@@ -87,13 +88,13 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
             var asked = JsonSerializer.SerializeToUtf8Bytes(question, GuestJson.Default.GuestQuestion);
             await stream.WriteAsync((byte[])[.. asked, (byte)'\n'], either.Token);
             using var reader = new StreamReader(stream);
-            var answer = await reader.ReadLineAsync(either.Token) ?? throw new IOException("no answer");
+            var answer = await reader.ReadLineAsync(either.Token) ?? throw new IOException("no response");
             return JsonSerializer.Deserialize(answer, GuestJson.Default.GuestAnswer)
-                ?? throw new IOException("no answer");
+                ?? throw new IOException("no response");
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            throw new IOException("no answer in time", e);
+            throw new IOException("timed out waiting for a response", e);
         }
     }
 }

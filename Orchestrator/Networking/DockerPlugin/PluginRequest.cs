@@ -24,7 +24,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
             return null;
         var lines = Encoding.Latin1.GetString(received[..end]).Split("\r\n");
         if (lines[0].Split(' ') is not [_, ['/', ..] path, ['H', 'T', 'T', 'P', ..]])
-            throw new FormatException("the first line is not that of a request");
+            throw new FormatException("the first line is not a valid HTTP request line");
         var rest = received[(end + 4)..];
         var body = Header("Transfer-Encoding") is { } encoding
             ? encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase)
@@ -43,7 +43,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
     private static byte[]? Counted(ReadOnlySpan<byte> rest, string length)
     {
         if (!int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > MostBytes)
-            throw new FormatException($"the content length {length} is none");
+            throw new FormatException($"the content length {length} is not valid");
         return rest.Length < count ? null : rest[..count].ToArray();
     }
 
@@ -54,13 +54,13 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
         {
             if (!Utf8Parser.TryParse(size, out int count, out var used, 'x') || count < 0 || count > MostBytes
                 || (used < size.Length && size[used] is not ((byte)';' or (byte)' ')))
-                throw new FormatException("the length of a chunk is none");
+                throw new FormatException("the length of a chunk is not valid");
             if (count == 0)
                 return Trailer(rest) ? [.. body] : null;
             if (rest.Length < count + LineEnd.Length)
                 return null;
             if (!rest[count..].StartsWith(LineEnd))
-                throw new FormatException("a chunk is longer than it says");
+                throw new FormatException("a chunk is longer than its declared length");
             body.AddRange(rest[..count]);
             rest = rest[(count + LineEnd.Length)..];
         }

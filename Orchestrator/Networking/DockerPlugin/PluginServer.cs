@@ -44,7 +44,7 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
                 return [];
             return await calls.AnswerAsync(request, ct) is { } answer
                 ? Response("200 OK", answer)
-                : Response("404 Not Found", "{\"Err\":\"this driver does not know the call\"}");
+                : Response("404 Not Found", "{\"Err\":\"this driver does not support this call\"}");
         }
         catch (FormatException e)
         {

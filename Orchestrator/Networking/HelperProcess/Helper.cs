@@ -44,7 +44,7 @@ public sealed class Helper
     public static async Task RunAsync(IReadOnlyList<string> arguments, Action ready)
     {
         if (HelperOptions.Read(arguments, out var kind) is not { } options)
-            throw new NetworkException("this command is the daemon's: it starts the helper itself");
+            throw new NetworkException("this command is internal: the daemon starts the network helper itself");
         var helper = new Helper(options, kind, TimeProvider.System);
         try
         {

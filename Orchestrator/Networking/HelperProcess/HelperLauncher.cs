@@ -40,7 +40,7 @@ public sealed partial class HelperLauncher(HelperOptions options, string binary,
         Directory.CreateDirectory(options.Directory);
         var complaint = await StartAsync(kind);
         if (HelperRecord.Load(options.RecordFile) is not { Lives: true } started || started.Kind != kind)
-            throw new NetworkException($"the network helper does not start: {complaint.Trim()}");
+            throw new NetworkException($"the network helper failed to start: {complaint.Trim()}");
     }
 
     /// <summary>The node leaves its cluster. Returns when the helper has ended, if there was one.</summary>
@@ -95,7 +95,7 @@ public sealed partial class HelperLauncher(HelperOptions options, string binary,
         catch (OperationCanceledException)
         {
             process.Kill();
-            return $"it said nothing for {StartPatience.TotalSeconds} seconds";
+            return $"no response within {StartPatience.TotalSeconds} seconds";
         }
     }
 

@@ -30,7 +30,7 @@ internal static class HelperSockets
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new NetworkException($"cannot serve names at {Names} in {router}: {e.Message}", e);
+            throw new NetworkException($"cannot serve DNS at {Names} in {router}: {e.Message}", e);
         }
     }
 

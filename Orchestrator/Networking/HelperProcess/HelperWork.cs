@@ -38,7 +38,7 @@ internal sealed class HelperWork(HelperLog log)
 
         // On a broken connection who asked is gone.
         if (task.Exception?.InnerException is { } error and not SocketException)
-            log.Write($"a request was not answered: {error.Message}");
+            log.Write($"failed to handle a request: {error.Message}");
 
         lock (_lock)
         {

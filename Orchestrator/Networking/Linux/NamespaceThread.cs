@@ -48,7 +48,7 @@ internal static partial class NamespaceThread
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ExternalException)
         {
-            throw new NetworkException($"cannot work in {space}: {e.Message}", e);
+            throw new NetworkException($"operation failed in network namespace {space}: {e.Message}", e);
         }
     }
 
@@ -77,7 +77,7 @@ internal static partial class NamespaceThread
         });
         return made >= 0
             ? made
-            : throw new NetworkException($"no socket in {space}: {Marshal.GetPInvokeErrorMessage(error)}");
+            : throw new NetworkException($"cannot create a socket in {space}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]

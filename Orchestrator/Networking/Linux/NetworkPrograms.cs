@@ -21,7 +21,7 @@ public sealed class NetworkPrograms(TimeProvider time)
     {
         using var process = Start(space, command);
         var answer = await ProgramAnswer.OfAsync(process, input, Patience, time, ct)
-            ?? throw new NetworkException($"{command[0]} did not end within {Patience.TotalSeconds} seconds");
+            ?? throw new NetworkException($"{command[0]} did not finish within {Patience.TotalSeconds} seconds");
         return answer.ExitCode == 0 ? answer.Output : throw Failed(command, answer.Errors);
     }
 

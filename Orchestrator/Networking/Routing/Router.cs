@@ -61,8 +61,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         var owner = await OwnerAsync(ct);
         if (!IsOurs(owner))
             throw new NetworkException(
-                $"the networks of this host belong to the daemon with the data directory {owner}: "
-                + "only one daemon of a host can have networks");
+                $"the networks of this host belong to the daemon with the data directory {owner}: only one daemon per "
+                + "host can manage networks");
         var aliases = owner == settings.DataDirectory ? await InsideAsync(ct) : [];
         return new RouterSight(aliases.ContainsKey("up0"), aliases.GetValueOrDefault("vx0"));
     }

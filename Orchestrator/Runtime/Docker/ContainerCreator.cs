@@ -60,7 +60,8 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
             var now = await _sources.FindAsync(task.Shared, ct);
             if (now.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
                 throw;
-            throw new RuntimeException(RuntimeFailure.NotYet, $"what it shares has just been replaced: {e.Message}", e);
+            throw new RuntimeException(RuntimeFailure.NotYet,
+                $"a container whose network or volumes this task shares was just replaced: {e.Message}", e);
         }
     }
 
@@ -109,13 +110,14 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
         {
             await RequireVolumesAsync(task, conflict, ct);
             throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"container {task.Name} is just being removed: {conflict.Message}");
+                RuntimeFailure.Unavailable, $"container {task.Name} is being removed: {conflict.Message}");
         }
         if (ObservationReader.Read(there, cluster) is { } found && found.TaskId == task.TaskId)
             return found.ContainerId;
         throw new RuntimeException(
             RuntimeFailure.Rejected,
-            $"a container that is not of this cluster has the name {task.Name} (id {there.ID}): remove or rename it");
+            $"the name {task.Name} is in use by a container that does not belong to this cluster (id {there.ID}): "
+            + "remove or rename that container");
     }
 
     /// <exception cref="RuntimeException">Rejected: a volume of that name is there, and is another driver's</exception>
@@ -132,12 +134,12 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
             if (volume.Driver != wanted && volume.Driver != wanted + PluginTag)
                 throw new RuntimeException(
                     RuntimeFailure.Rejected,
-                    $"volume {volume.Name} is there on this node and belongs to driver {volume.Driver}, not " +
-                    $"{wanted}: remove it, or take another name ({conflict.Message})",
+                    $"volume {volume.Name} already exists on this node with driver {volume.Driver}, not {wanted}: "
+                    + $"remove the volume or use another name ({conflict.Message})",
                     conflict);
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "The Docker engine says of container {Name}: {Warning}")]
+    [LoggerMessage(LogLevel.Information, "Docker engine warning for container {Name}: {Warning}")]
     private partial void LogWarning(string name, string warning);
 }

@@ -16,7 +16,7 @@ public readonly record struct DockerProbe(bool Usable, string Reason)
         {
             using var client = new EngineClient(DockerEndpoint.Parse(endpoint), time) { AnswerTimeout = AnswerTimeout };
             var version = await client.NegotiateAsync(ct);
-            return new DockerProbe(true, $"a Docker engine answers at {endpoint} with API {version}");
+            return new DockerProbe(true, $"a Docker engine is available at {endpoint} with API {version}");
         }
         catch (Exception e) when (e is RuntimeException or FormatException)
         {

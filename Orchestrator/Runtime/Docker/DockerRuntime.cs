@@ -327,7 +327,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     }
 
     private static RuntimeException Missing(string containerId) =>
-        new(RuntimeFailure.NotFound, $"No such container of this cluster: '{containerId}'");
+        new(RuntimeFailure.NotFound, $"No such container in this cluster: '{containerId}'");
 
     private async Task<bool> IsOwnedAsync(string containerId, CancellationToken ct) =>
         _owned.Contains(containerId) || await InspectAsync(containerId, ct) is not null;

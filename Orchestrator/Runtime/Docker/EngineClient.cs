@@ -138,13 +138,13 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         using var unversioned = EngineTransport.CreateClient(endpoint, api: null);
         var said = await GuardAsync(unversioned.System.GetVersionAsync, TimeSpan.Zero, ct);
         if (!Version.TryParse(said.APIVersion, out var newest))
-            throw Unusable($"what answers at {Endpoint} is not a Docker engine: it names no API version");
+            throw Unusable($"the server at {Endpoint} is not a Docker engine: it reports no API version");
         if (newest < OldestApi)
-            throw Unusable($"the Docker engine at {Endpoint} is too old: it speaks API {newest}, " +
-                $"and {OldestApi} (Engine 20.10) or newer is needed");
+            throw Unusable($"the Docker engine at {Endpoint} is too old: it supports API {newest}, but {OldestApi} "
+                + "(Engine 20.10) or newer is required");
         if (Version.TryParse(said.MinAPIVersion, out var oldest) && oldest > NewestApi)
-            throw Unusable($"the Docker engine at {Endpoint} is too new for this version of swarmnet: " +
-                $"it speaks API {oldest} and newer, and {NewestApi} is the newest known here: update swarmnet");
+            throw Unusable($"the Docker engine at {Endpoint} is too new for this version of swarmnet: it requires API "
+                + $"{oldest} or newer, but swarmnet supports up to {NewestApi}: update swarmnet");
         return newest < NewestApi ? newest : NewestApi;
     }
 

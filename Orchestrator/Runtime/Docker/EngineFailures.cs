@@ -34,12 +34,12 @@ internal static class EngineFailures
 
     public static RuntimeException Silent(string endpoint, TimeSpan waited) => new(
         RuntimeFailure.Unavailable,
-        $"the Docker engine at {endpoint} did not answer within {waited.TotalSeconds:0.#} s: " +
-        "it hangs or is overloaded");
+        $"the Docker engine at {endpoint} did not respond within {waited.TotalSeconds:0.#} s: it is "
+        + "hung or overloaded");
 
     public static RuntimeException NotUnderstood(string endpoint, Exception? e) => new(
         RuntimeFailure.Unavailable,
-        $"the answer of the Docker engine at {endpoint} is not understood: {e?.Message ?? "it is empty"}", e);
+        $"cannot parse the response of the Docker engine at {endpoint}: {e?.Message ?? "it is empty"}", e);
 
     public static RuntimeException Unreachable(string endpoint, Exception e) =>
         new(RuntimeFailure.Unavailable, Reason(endpoint, e), e);
@@ -48,7 +48,7 @@ internal static class EngineFailures
     {
         SocketError.AccessDenied =>
             $"permission denied for the Docker engine's socket {endpoint}: run as root or join the socket's group",
-        SocketError.ConnectionRefused => $"no Docker engine answers at {endpoint}: it is stopped or starting",
+        SocketError.ConnectionRefused => $"no Docker engine is listening at {endpoint}: it is stopped or starting",
         SocketError.AddressNotAvailable => $"there is no Docker engine at {endpoint}: the socket does not exist",
         _ => $"the connection to the Docker engine at {endpoint} failed: {e.GetBaseException().Message}",
     };
@@ -76,7 +76,7 @@ internal static class EngineFailures
     {
         var text = (ParsedMessage(refusal.ResponseBody ?? "") ?? refusal.ResponseBody ?? "").Trim();
         return text.Length == 0
-            ? $"the Docker engine answered with status {(int)refusal.StatusCode} and no explanation"
+            ? $"the Docker engine responded with status {(int)refusal.StatusCode} and no error message"
             : text[..Math.Min(text.Length, MaxMessageChars)];
     }
 

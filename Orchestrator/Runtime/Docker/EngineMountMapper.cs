@@ -60,7 +60,7 @@ internal static class EngineMountMapper
 
     private static RuntimeException TooOld(Mount mount, string option, Version needed, Version api) => new(
         RuntimeFailure.Rejected,
-        $"mount at {mount.Target}: {option} needs a Docker engine with API {needed}, this node's has {api}");
+        $"mount at {mount.Target}: {option} requires Docker engine API {needed}, but this node has API {api}");
 
     private static string Name(MountType type) => type switch
     {

@@ -208,7 +208,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
             // There is nothing in a network of our driver that an engine could object to.
             throw new RuntimeException(
                 network.ForeignDriver.Length == 0 ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
-                $"network {network.Name} cannot be made on this node's Docker engine: {e.Message}", e);
+                $"cannot create network {network.Name} on this node's Docker engine: {e.Message}", e);
         }
         return wanted.Name;
     }
@@ -259,8 +259,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var settings = there.FirstOrDefault(other => other.ConfigOnly && other.Name == network.ConfigFrom)
             ?? throw new RuntimeException(
                 RuntimeFailure.Rejected,
-                $"network {network.Name} takes its settings from {network.ConfigFrom}, and this node's Docker engine " +
-                "has no such network: make it there with 'docker network create --config-only'");
+                $"network {network.Name} takes its settings from {network.ConfigFrom}, but this node's Docker engine "
+                + "has no such network: create it on this node with 'docker network create --config-only'");
         wanted.EnableIPv6 = settings.EnableIPv6;
         wanted.IPAM = settings.IPAM;
         foreach (var (name, value) in settings.Options ?? StringMap.Empty)
@@ -274,9 +274,9 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         [LabelNames.NetworkId] = network.Id.Value,
     };
 
-    [LoggerMessage(LogLevel.Warning, "Containers cannot join network {Name} here: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "Containers cannot join network {Name} on this node: {Reason}")]
     private partial void LogNotMade(string name, string reason);
 
-    [LoggerMessage(LogLevel.Information, "Networks without containers stay on the engine for now: {Reason}")]
+    [LoggerMessage(LogLevel.Information, "Cannot remove unused networks from the Docker engine yet: {Reason}")]
     private partial void LogNotTidied(string reason);
 }

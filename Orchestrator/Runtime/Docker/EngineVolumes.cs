@@ -84,7 +84,8 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign)
             throw new RuntimeException(
                 RuntimeFailure.Rejected,
-                $"container {foreign.Names?.FirstOrDefault()?.TrimStart('/') ?? foreign.ID} uses it; remove it first");
+                $"container {foreign.Names?.FirstOrDefault()?.TrimStart('/') ?? foreign.ID} uses the volume; "
+                + "remove that container first");
         if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
             throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
         foreach (var user in users)

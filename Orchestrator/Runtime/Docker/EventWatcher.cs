@@ -87,7 +87,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
     /// <summary>The clock's last digits are random enough to keep attempts apart.</summary>
     private double Chance() => time.GetTimestamp() % ChanceSteps / (double)ChanceSteps;
 
-    [LoggerMessage(LogLevel.Information, "The Docker engine at {Endpoint} ended its event stream; connecting again")]
+    [LoggerMessage(LogLevel.Information, "The Docker engine at {Endpoint} closed its event stream; reconnecting")]
     private partial void LogEnded(string endpoint);
 
     [LoggerMessage(LogLevel.Warning,

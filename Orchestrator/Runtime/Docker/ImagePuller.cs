@@ -24,7 +24,7 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
     public async Task<string> PullAsync(string image, string registryAuth, Action heard, CancellationToken ct)
     {
         if (!ImageName.TryParse(image, out var name))
-            return "that is no name of an image";
+            return "invalid image name";
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var silence = new Signal(time);
         await using var timer = time.CreateTimer(_ => silence.Set(), null, MaxSilence, Timeout.InfiniteTimeSpan);
@@ -43,8 +43,8 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
             {
                 if (++silences > MostSilences)
                     throw new RuntimeException(RuntimeFailure.Unavailable,
-                        $"the pull of {image} stands still: "
-                        + $"nothing came for {MaxSilence.TotalMinutes * silences:0} minutes");
+                        $"the pull of {image} has stalled: no progress "
+                        + $"for {MaxSilence.TotalMinutes * silences:0} minutes");
                 await client.AskAsync((docker, token) => docker.System.PingAsync(token), ct);
                 timer.Change(MaxSilence, Timeout.InfiniteTimeSpan);
             }

@@ -23,7 +23,7 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time)
     /// <summary>Many tasks of one service start together: the image is pulled once.</summary>
     private readonly KeyedGate _pulls = new();
 
-    private static string Silence => $"its registry did not answer within {Patience.TotalSeconds:0} s";
+    private static string Silence => $"the registry did not respond within {Patience.TotalSeconds:0} s";
 
     /// <summary>
     /// Asks the registry for an image that is named by its tag, which may mean another one by now. When it gives none,
@@ -39,7 +39,7 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time)
             return;
         if (!await HasAsync(task.Container.Image, ct))
             throw Missing(task, $"pulling it failed: {refusal}");
-        task.Notify($"the image is what this node had already: {refusal}");
+        task.Notify($"using the image already on this node because the pull failed: {refusal}");
     }
 
     /// <summary>Pulls an image that is not there.</summary>
@@ -49,9 +49,9 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time)
         if (await HasAsync(task.Container.Image, ct))
             return;
         if (task.Pull == PullPolicy.Never)
-            throw Missing(task, $"its service says that it is not to be pulled ({ServiceOptions.Pull.Label})");
+            throw Missing(task, $"the service's pull policy forbids pulling it ({ServiceOptions.Pull.Label})");
         if (ImageName.IsDigest(task.Container.Image))
-            throw Missing(task, "no registry gives an image by its id");
+            throw Missing(task, "an image cannot be pulled by its ID");
         if (await PullAsync(task, mustBeNew: false, ct) is { Length: > 0 } refusal)
             throw Missing(task, $"pulling it failed: {refusal}");
     }

@@ -16,7 +16,7 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
         {
             var container = await FindAsync(task, ct)
                 ?? throw new RuntimeException(RuntimeFailure.NotYet,
-                    $"waiting for {dependency.Service} to run here: it shares its {dependency.What}");
+                    $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.What}");
             found.Add(new SharedContainer(dependency, container.ID, container.Mounts ?? []));
         }
         return found;

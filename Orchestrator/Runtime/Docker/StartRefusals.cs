@@ -34,7 +34,7 @@ internal sealed class StartRefusals(EngineClient client, EngineNetworks networks
         if (owner?.State?.Running != true)
             throw new RuntimeException(
                 RuntimeFailure.NotYet,
-                $"the container whose network it shares does not run: {refusal.Message}",
+                $"the container whose network this task shares is not running: {refusal.Message}",
                 refusal);
     }
 

@@ -57,7 +57,7 @@ internal readonly record struct LogLimits(long Bytes, long Files)
         };
         if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count == 0
             || factor == 0)
-            Unsupported.Reject($"the log option max-size must be a size as 10m, not {text}");
+            Unsupported.Reject($"the log option max-size must be a size such as 10m, not {text}");
         return count * factor;
     }
 }

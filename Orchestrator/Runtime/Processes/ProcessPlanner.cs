@@ -57,11 +57,11 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         }
 
         if (words.Any(word => word.Contains('\0')))
-            Unsupported.Reject("an argument holds a zero byte");
+            Unsupported.Reject("an argument contains a NUL byte");
         var program = ProgramPath.Find(words[0], path, directory);
         if (program is null)
             Unsupported.Reject(
-                $"no such program: {words[0]} (the process runtime takes the image as a program on the host; "
+                $"no such program: {words[0]} (the process runtime treats the image name as a program on the host; "
                 + "start Docker to run containers)");
         return [program!, .. words[1..]];
     }
@@ -97,7 +97,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         {
             var split = variable.IndexOf('=', StringComparison.Ordinal);
             if (variable.Contains('\0') || split == 0)
-                Unsupported.Reject("an environment variable has no name or holds a zero byte");
+                Unsupported.Reject("an environment variable has no name or contains a NUL byte");
             if (split > 0)
                 merged[variable[..split]] = variable[(split + 1)..];
         }
@@ -157,7 +157,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private static string Ulimit(string name)
     {
         if (name.Length == 0 || !name.All(char.IsAsciiLetterLower))
-            Unsupported.Reject($"there is no ulimit {name}");
+            Unsupported.Reject($"unknown ulimit {name}");
         return name;
     }
 
@@ -176,7 +176,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     {
         var signal = SignalNames.Parse(name.Length == 0 ? "SIGTERM" : name);
         if (signal is null)
-            Unsupported.Reject($"there is no signal {name}");
+            Unsupported.Reject($"unknown signal {name}");
         return signal!.Value;
     }
 
@@ -184,7 +184,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     {
         var test = health?.Test ?? [];
         if (test is not ([] or ["NONE", ..] or ["CMD", _, ..] or ["CMD-SHELL", _]))
-            Unsupported.Reject($"the health check {test[0]} is neither NONE, CMD nor CMD-SHELL with a command");
+            Unsupported.Reject($"invalid health check {test[0]}: use NONE, or CMD or CMD-SHELL with a command");
         if (test is [] or ["NONE", ..])
             return [];
         if (space.Kind != SpaceKind.Host)

@@ -71,7 +71,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot keep task {id}: {e.Message}", e);
+            throw new RuntimeException(RuntimeFailure.Unavailable,
+                $"cannot save the state of task {id}: {e.Message}", e);
         }
         finally
         {
@@ -136,7 +137,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
         var plan = _states.Require(containerId);
         var seen = _states.Observe(plan);
         if (seen.State != ContainerState.Running)
-            throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} does not run");
+            throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
         try
         {
             return await new TaskCommand(plan, seen.Pid).RunAsync(command, LongWait.Capped(limit), _time, ct);
@@ -214,6 +215,6 @@ public sealed partial class ProcessRuntime : IContainerRuntime
     private partial void Started(string taskId, int pid);
 
     [LoggerMessage(LogLevel.Warning,
-        "Tasks run without their {Limits} limits: this host's control groups cannot be written (said once)")]
+        "Tasks run without their {Limits} limits: this host's cgroups are not writable (logged only once)")]
     private partial void Unenforced(string limits);
 }

@@ -15,7 +15,8 @@ public sealed record ProcessRuntimeOptions(string DataDir, ClusterId ClusterId, 
     /// networks' attachments say.
     /// </summary>
     public Func<TaskId, int, ImmutableArray<string>, CancellationToken, Task> JoinNetworks { get; init; } =
-        (_, _, _, _) => throw new RuntimeException(RuntimeFailure.Rejected, "this node gives no networks to tasks");
+        (_, _, _, _) => throw new RuntimeException(RuntimeFailure.Rejected,
+            "this node cannot attach tasks to networks");
 
     internal string Root => Path.Combine(DataDir, "processes");
 }

@@ -52,7 +52,7 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return $"the supervisor of the task said nothing for {Patience.TotalSeconds} seconds";
+            return $"the supervisor of the task did not respond within {Patience.TotalSeconds} seconds";
         }
     }
 

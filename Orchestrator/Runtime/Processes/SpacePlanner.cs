@@ -21,7 +21,8 @@ internal sealed class SpacePlanner(ProcessObserver states)
         {
             NodeNetworks.None => Alone(task),
             NodeNetworks.Bridge => throw Refused(
-                "the network bridge is Docker's, and this node runs tasks as plain processes: take an overlay network"),
+                "the bridge network requires Docker, but this node runs tasks as plain processes: use "
+                + "an overlay network"),
             _ => SpacePlan.OfHost,
         };
     }
@@ -32,14 +33,16 @@ internal sealed class SpacePlanner(ProcessObserver states)
         if (space.Kind == SpaceKind.Shared
             && (states.Plan(space.Owner) is not { } owner || states.Observe(owner).State != ContainerState.Running))
             throw new RuntimeException(
-                RuntimeFailure.NotYet, $"waiting for task {space.Owner} to run here: it shares its network");
+                RuntimeFailure.NotYet,
+                $"waiting for task {space.Owner} to run on this node: this task shares its network");
     }
 
     private SpacePlan OfOther(SharedSource shared)
     {
         var owner = states.Plan(shared.TaskId.Value) ?? throw new RuntimeException(
             RuntimeFailure.NotYet,
-            $"waiting for {shared.Dependency.Service} to be here: it shares its {shared.Dependency.What}");
+            $"waiting for {shared.Dependency.Service} to run on this node: this task "
+            + $"shares its {shared.Dependency.What}");
         return owner.Space.Kind switch
         {
             SpaceKind.Host => SpacePlan.OfHost,
@@ -53,8 +56,8 @@ internal sealed class SpacePlanner(ProcessObserver states)
         var foreign = task.Networks.FirstOrDefault(network => network.ForeignDriver.Length > 0);
         if (foreign is not null)
             throw Refused(
-                $"network {foreign.Name} is one of Docker's driver {foreign.ForeignDriver}, and this node runs tasks " +
-                "as plain processes: start Docker on it, or keep the service to nodes with Docker");
+                $"network {foreign.Name} uses the Docker driver {foreign.ForeignDriver}, but this node runs tasks as "
+                + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
         var addresses = task.Networks.Select(network => network.Attachment.Split(' ')
             .FirstOrDefault(word => word.StartsWith(AddressWord, StringComparison.Ordinal))?[AddressWord.Length..]);

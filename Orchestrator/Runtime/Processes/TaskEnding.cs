@@ -22,7 +22,7 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
         Kill(plan);
         if (!await EndsWithinAsync(plan, KillPatience, ct))
             throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"task {plan.TaskId} does not end: a process of it cannot be killed");
+                RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
     }
 
     /// <summary>

@@ -52,7 +52,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             return;
         InThread(() =>
         {
-            Check(Native.Unshare(Native.OwnDirectory), "leave the daemon's directory");
+            Check(Native.Unshare(Native.OwnDirectory), "unshare the daemon's working directory");
             Enter($"/proc/{pid}/ns/mnt", Native.NewMounts);
             foreach (var (source, target) in lost)
                 if (File.Exists(source) && File.Exists(target))
@@ -108,9 +108,9 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         {
             if (plan.Kind == SpaceKind.Shared)
                 return TryFollow();
-            Check(Native.Unshare(Native.NewNetwork | Native.NewMounts), "make a network namespace");
+            Check(Native.Unshare(Native.NewNetwork | Native.NewMounts), "create a network namespace");
             // What the host mounts and unmounts later happens here too, so nothing is kept busy; nothing goes back.
-            Check(Native.Mount("none", "/", null, Native.Recursive | Native.Slave, null), "have mounts of its own");
+            Check(Native.Mount("none", "/", null, Native.Recursive | Native.Slave, null), "isolate the task's mounts");
             ReplaceFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // its ports are nobody else's
             RaiseLoopback();
@@ -158,10 +158,10 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         var owner = RunRecord.Load(TaskDirectory.Beside(directory, plan.Owner).RunFile);
         if (owner is not { TaskLives: true })
         {
-            Say(StandardError, "the task whose network it shares has just ended");
+            Say(StandardError, "the task whose network this task shares has just ended");
             return false;
         }
-        Check(Native.Unshare(Native.OwnDirectory), "leave the shim's directory");
+        Check(Native.Unshare(Native.OwnDirectory), "unshare the supervisor's working directory");
         Enter($"/proc/{owner.Pid}/ns/net", Native.NewNetwork);
         Enter($"/proc/{owner.Pid}/ns/mnt", Native.NewMounts);
         return true;
@@ -182,7 +182,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         request[Native.InterfaceNameBytes] = Native.InterfaceUp;
         var raised = Native.Control(socket, Native.SetInterfaceFlags, request);
         _ = Native.Close(socket);
-        Check(raised, "raise the interface lo");
+        Check(raised, "bring up the interface lo");
     }
 
     private static void Hide(string path) => Check(

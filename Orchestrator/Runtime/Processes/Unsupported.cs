@@ -25,7 +25,7 @@ internal static class Unsupported
         Refuse(!spec.CapabilityDrop.IsEmpty, "dropped capabilities");
         Refuse(spec.Sysctls.Count > 0, "kernel parameters (sysctls)");
         Refuse(spec.Hosts.Any(line => line.TrimStart().StartsWith(HostGateway, StringComparison.Ordinal)),
-            $"an address of its host as {HostGateway}");
+            $"the host's address as {HostGateway}");
         Refuse(!spec.Hosts.IsEmpty && space.Hosts.IsEmpty, "extra hosts without networks");
         Refuse(spec.Dns is { } dns && space.ResolverFile.Length == 0 && !(dns.Nameservers.IsEmpty && dns.Search.IsEmpty
             && dns.Options.IsEmpty), "DNS settings without networks");

@@ -21,7 +21,7 @@ internal sealed class ClusterAuthenticator : IAuthenticator
         {
             ("raft-link", _) => "",
             ("raft-stream", _) or ("raft-member", not null) =>
-                "only managers take part in the managers' group: connect with a manager's certificate",
+                "only managers can participate in the Raft group: connect with a manager's certificate",
             (_, null) => NodesOnly,
             (_, { IsManager: false }) => "only managers of this cluster may do this",
             _ => "no node has permission to use this route",
