@@ -107,13 +107,13 @@ function content(one) {
                 && h(
                     'button',
                     { type: 'button', disabled: !command, onclick: () => start(one, offer.preview(values), true) },
-                    'Only show what would change',
+                    'Preview changes',
                 ),
             state === 'asks'
                 && h(
                     'button',
                     { class: offer.danger ? 'main danger' : 'main', disabled: !ready },
-                    offer.verb ?? 'Do it',
+                    offer.verb ?? 'Run',
                 ),
         ),
     );
@@ -145,20 +145,20 @@ const fieldOf = (one, field) =>
 export const outputOf = output =>
     h(
         'pre',
-        { class: 'output', tabindex: 0, 'aria-label': 'What the command says', attach: stayBelow },
+        { class: 'output', tabindex: 0, 'aria-label': 'Command output', attach: stayBelow },
         output.map((part, i) => h('span', { key: i, class: part.kind }, part.text)),
     );
 
 function wordsFor(one) {
     switch (one.state) {
         case 'runs':
-            return 'It runs. You can close this: the change goes on.';
+            return 'Running. The change continues if you close this dialog.';
         case 'done':
             return 'Done.';
         case 'failed':
             return one.problem;
         default:
-            return one.problem || (one.output.length > 0 ? 'Nothing is changed yet.' : '');
+            return one.problem || (one.output.length > 0 ? 'Nothing has been changed yet.' : '');
     }
 }
 
@@ -169,7 +169,7 @@ async function start(one, command, onlyTells = false) {
     if (!one.dialog.contains(document.activeElement)) one.dialog.querySelector('.buttons button').focus();
     const code = await perform(command, new Map(), one.output, one.stop.signal, drawAct);
     if (typeof code === 'string') one.problem = code;
-    else if (code !== 0) one.problem = `The command ended with exit code ${code}.`;
+    else if (code !== 0) one.problem = `The command failed with exit code ${code}.`;
     one.state = onlyTells ? 'asks' : one.problem ? 'failed' : 'done';
     drawAct();
     redraw();
@@ -188,10 +188,10 @@ export async function perform(command, files, output, signal, changed) {
             output.push({ text: part.Out ?? part.Error, kind });
             changed();
         }
-        return 'The connection was cut before the command ended. What it has begun goes on.';
+        return 'The connection was lost before the command finished. Changes that have already started continue.';
     } catch (error) {
         return error.name === 'AbortError'
-            ? 'Stopped. What it has begun goes on.'
-            : `That did not work: ${error.message}`;
+            ? 'Stopped. Changes that have already started continue.'
+            : `The command failed: ${error.message}`;
     }
 }

@@ -39,7 +39,7 @@ export const updateImage = service => {
         image.trim() ? ['service', 'update', ...more, `--image=${image.trim()}`, serviceArgument(service)] : null;
     return {
         title: `Update the image of ${service.Spec.Name}`,
-        text: 'Its tasks are replaced step by step, as its update policy says.',
+        text: 'Tasks are replaced in a rolling update, according to the update policy of the service.',
         fields: [{ name: 'image', label: 'Image', value: imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image) }],
         command: ({ image }) => command(image),
         preview: ({ image }) => command(image, '--dry-run'),
@@ -49,13 +49,13 @@ export const updateImage = service => {
 
 export const restart = service => ({
     title: `Restart ${service.Spec.Name}`,
-    text: 'All of its tasks are replaced by equal ones, step by step.',
+    text: 'All tasks are replaced with identical ones in a rolling update.',
     command: () => ['service', 'update', '--force', serviceArgument(service)],
     verb: 'Restart',
 });
 
 export const runJob = service => ({
-    title: `Run ${service.Spec.Name} once more`,
+    title: `Run ${service.Spec.Name} again`,
     command: () => ['service', 'run', serviceArgument(service)],
     verb: 'Run',
 });
@@ -64,29 +64,29 @@ export const runJob = service => ({
 export const rollBack = (service, revision = null) => ({
     title: revision ? `Roll ${service.Spec.Name} back to revision ${revision}` : `Roll ${service.Spec.Name} back`,
     text: revision
-        ? 'The service becomes what it was then; its tasks are replaced step by step.'
-        : 'The service becomes what it was before its last change; its tasks are replaced step by step.',
+        ? 'The service is restored to this revision. Its tasks are replaced in a rolling update.'
+        : 'The last change to the service is reverted. Its tasks are replaced in a rolling update.',
     command: () => ['service', 'rollback', ...(revision ? [`--to=${revision}`] : []), serviceArgument(service)],
     verb: 'Roll back',
 });
 
 export const promote = service => ({
-    title: `Let the update of ${service.Spec.Name} go on`,
-    text: 'The other tasks are replaced too.',
+    title: `Continue the update of ${service.Spec.Name}`,
+    text: 'The remaining tasks are replaced.',
     command: () => ['service', 'promote', serviceArgument(service)],
-    verb: 'Go on',
+    verb: 'Continue update',
 });
 
 export const abort = service => ({
-    title: `Take back the update of ${service.Spec.Name}`,
-    text: 'All tasks become what they were before it.',
+    title: `Abort the update of ${service.Spec.Name}`,
+    text: 'All tasks are rolled back to the revision before the update.',
     command: () => ['service', 'abort', serviceArgument(service)],
-    verb: 'Take back',
+    verb: 'Abort update',
 });
 
 export const removeService = service => ({
     title: `Remove ${service.Spec.Name}`,
-    text: 'Its tasks stop, and its history goes. This cannot be undone.',
+    text: 'The tasks of the service are stopped, and its history is deleted. This cannot be undone.',
     danger: service.Spec.Name,
     command: () => ['service', 'rm', serviceArgument(service)],
     verb: 'Remove',
@@ -94,16 +94,16 @@ export const removeService = service => ({
 
 export const removeStack = stack => ({
     title: `Remove the stack ${stack}`,
-    text: 'All of its services, secrets, configs and networks go; volumes stay. This cannot be undone.',
+    text: 'All its services, secrets, configs and networks are removed. Volumes are kept. This cannot be undone.',
     danger: stack,
     command: () => ['stack', 'rm', stack],
     verb: 'Remove',
 });
 
 const Availabilities = {
-    active: ['Activate', 'It takes tasks again.'],
-    pause: ['Pause', 'It keeps its tasks, and gets no others.'],
-    drain: ['Drain', 'Its tasks move to other nodes, and it gets no others.'],
+    active: ['Activate', 'The node accepts new tasks again.'],
+    pause: ['Pause', 'The node keeps its tasks, but accepts no new ones.'],
+    drain: ['Drain', 'The node accepts no new tasks, and its tasks move to other nodes.'],
 };
 
 export const setAvailability = (node, availability) => ({
@@ -122,7 +122,7 @@ export const setAvailability = (node, availability) => ({
 export const addLabel = node => ({
     title: `Label ${nodeName(node)}`,
     fields: [
-        { name: 'label', label: 'Label', hint: 'key=value, as disk=ssd. A label with the same key is replaced.' },
+        { name: 'label', label: 'Label', hint: 'key=value, such as disk=ssd. A label with the same key is replaced.' },
     ],
     command: ({ label }) =>
         /^[^\s=]+=.*$/.test(label.trim())
@@ -132,33 +132,33 @@ export const addLabel = node => ({
 });
 
 export const removeLabel = (node, key) => ({
-    title: `Remove the label ${key} of ${nodeName(node)}`,
-    text: 'Tasks that need it stay, but no others come.',
+    title: `Remove the label ${key} from ${nodeName(node)}`,
+    text: 'Tasks whose constraints require the label are stopped on this node and rescheduled.',
     command: () => ['node', 'update', `--label-rm=${key}`, nodeArgument(node)],
     verb: 'Remove',
 });
 
 export const promoteNode = node => ({
-    title: `Make ${nodeName(node)} a manager`,
-    text: 'Managers keep the state of the cluster, and need each other: three can lose one, five can lose two.',
+    title: `Promote ${nodeName(node)} to manager`,
+    text: 'Managers store the cluster state and need a quorum: three managers tolerate one failure, five tolerate two.',
     command: () => ['node', 'promote', nodeArgument(node)],
-    verb: 'Make it a manager',
+    verb: 'Promote',
 });
 
 export const demoteNode = node => ({
-    title: `Make ${nodeName(node)} a worker`,
-    text: 'It leaves the group of managers. Its tasks stay.',
+    title: `Demote ${nodeName(node)} to worker`,
+    text: 'The node stops being a manager. Its tasks keep running.',
     danger: nodeName(node),
     command: () => ['node', 'demote', nodeArgument(node)],
-    verb: 'Make it a worker',
+    verb: 'Demote',
 });
 
 export const removeNode = node => ({
     title: `Remove ${nodeName(node)} from the cluster`,
     text:
         node.Status.State === 'down'
-            ? 'It has to join again to come back.'
-            : 'It still answers. What runs there is replaced elsewhere, and it has to join again to come back.',
+            ? 'To return, the node must join the cluster again.'
+            : 'The node is not down. Its tasks are replaced on other nodes. To return, the node must join again.',
     danger: nodeName(node),
     command: () => ['node', 'rm', ...(node.Status.State === 'down' ? [] : ['--force']), nodeArgument(node)],
     verb: 'Remove',
@@ -167,11 +167,11 @@ export const removeNode = node => ({
 /** @param kind network, secret or config */
 export const removeThing = (kind, name, id) => ({
     title: `Remove the ${kind} ${name}`,
-    text: 'It goes only when no service uses it. This cannot be undone.',
+    text: `The ${kind} is removed only if no service uses it. This cannot be undone.`,
     danger: name,
     command: () => [kind, 'rm', named(name, id)],
     verb: 'Remove',
 });
 
 /** A command that the managers propose. */
-export const proposed = command => ({ title: 'Do what would help', command: () => command });
+export const proposed = command => ({ title: 'Apply the suggested fix', command: () => command });

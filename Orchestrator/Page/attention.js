@@ -32,7 +32,7 @@ export class Attention {
             h(
                 'h2',
                 { id: 'attention' },
-                all.length > 0 ? 'Needs attention' : 'Nothing waits, nothing fails',
+                all.length > 0 ? 'Needs attention' : 'Nothing is pending or failing',
                 all.length > 0 && h('span', { class: 'count' }, all.length),
             ),
             all.length > 0
@@ -80,7 +80,7 @@ export class Attention {
                     h(
                         'p',
                         { class: 'help' },
-                        one.newest && link(['tasks', one.newest.ID], { class: 'button' }, 'See the task'),
+                        one.newest && link(['tasks', one.newest.ID], { class: 'button' }, 'View task'),
                         link(['services', one.service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
                         one.kind === 'failing'
                             && one.service.PreviousSpec
@@ -95,12 +95,12 @@ export class Attention {
                         && h(
                             'p',
                             { class: 'help' },
-                            actButton('Let it go on', () => promote(one.service)),
-                            actButton('Take it back', () => abort(one.service)),
+                            actButton('Continue update', () => promote(one.service)),
+                            actButton('Abort update', () => abort(one.service)),
                             link(
                                 ['services', one.service.Spec.Name, 'history'],
                                 { class: 'button' },
-                                'What it changes',
+                                'View changes',
                             ),
                         ),
                 ];
@@ -127,14 +127,14 @@ export class Attention {
 function titleOf(one) {
     switch (one.kind) {
         case 'waiting':
-            return `${count(one.tasks.length, 'task')} wait${one.tasks.length === 1 ? 's' : ''} for a node`;
+            return `${count(one.tasks.length, 'task')} waiting for a node`;
         case 'held':
-            return `${count(one.tasks.length, 'task')} not up yet (${one.tasks[0].State})`;
+            return `${count(one.tasks.length, 'task')} not running yet (${one.tasks[0].State})`;
         case 'failing':
             if (one.times === 0) return 'keeps failing';
             return one.times > 1 ? `failed ${one.times} times in the last 10 minutes` : 'has failed';
         case 'job':
-            return 'its last run failed';
+            return 'failed in its last run';
         case 'update':
             return one.update.words;
         default:

@@ -92,7 +92,7 @@ async function listen(stop, goesOn) {
     let silence = 0;
     const hear = () => {
         clearTimeout(silence);
-        silence = setTimeout(() => stop.abort(new Refusal('the server has been silent for too long')), Silence);
+        silence = setTimeout(() => stop.abort(new Refusal('the connection to the server timed out')), Silence);
     };
     hear();
     try {
@@ -107,7 +107,7 @@ async function listen(stop, goesOn) {
     } finally {
         clearTimeout(silence);
     }
-    throw new Refusal('the connection was cut');
+    throw new Refusal('the connection was lost');
 }
 
 /** Ages that decide something are looked at so often, in milliseconds. */

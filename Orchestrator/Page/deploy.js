@@ -32,9 +32,9 @@ function draw() {
         'div',
         { class: 'deploy', ondragover: allowFiles, ondrop: drop },
         h('h1', { tabindex: -1 }, 'Deploy'),
-        h('p', { class: 'soft' }, 'Paste a compose file, or drop it here with the files that it names.'),
+        h('p', { class: 'soft' }, 'Paste a Compose file, or drop it here with the files that it refers to.'),
         session.LooksOnly
-            && h('p', { class: 'why' }, 'This sign-in may only look, so nothing can be deployed with it.'),
+            && h('p', { class: 'why' }, 'This session is read-only, so you cannot deploy.'),
         h(
             'div',
             { class: 'columns' },
@@ -44,7 +44,7 @@ function draw() {
                 h(
                     'label',
                     { class: 'field' },
-                    h('span', null, 'Name of the stack'),
+                    h('span', null, 'Stack name'),
                     h('input', {
                         id: 'stack',
                         value: draft.stack,
@@ -59,7 +59,7 @@ function draw() {
                         && h(
                             'small',
                             { class: 'bad' },
-                            'Take letters, digits, - and _, with a letter or a digit first.',
+                            'Use only letters, digits, - and _, and start with a letter or digit.',
                         ),
                 ),
                 h(
@@ -106,7 +106,7 @@ function draw() {
                             checked: draft.prune,
                             onchange: event => set('prune', event.target.checked),
                         }),
-                        'Remove services that the file does not have',
+                        'Remove services that are not in the file',
                     ),
                 ),
                 h(
@@ -122,7 +122,7 @@ function draw() {
                                 'button',
                                 {
                                     class: 'small',
-                                    'aria-label': `Take ${name} away`,
+                                    'aria-label': `Remove the file ${name}`,
                                     onclick: () => {
                                         draft.files.delete(name);
                                         redraw();
@@ -136,7 +136,7 @@ function draw() {
                         h(
                             'li',
                             { key: `missing ${name}`, class: 'warn' },
-                            'The file names ',
+                            'Missing file ',
                             h('code', null, name),
                             ': choose it or drop it here.',
                         ),
@@ -153,7 +153,7 @@ function draw() {
                     h(
                         'button',
                         { disabled: !ready, onclick: () => start(command('diff'), false) },
-                        'Show what would change',
+                        'Preview changes',
                     ),
                     h(
                         'button',
@@ -212,7 +212,7 @@ function indent(event) {
 async function start(command, changes) {
     Object.assign(last, {
         state: 'runs',
-        words: changes ? 'It is deployed…' : 'The managers are asked…',
+        words: changes ? 'Deploying…' : 'Comparing with the cluster…',
         output: [],
         stop: new AbortController(),
     });
@@ -225,12 +225,12 @@ async function start(command, changes) {
             ? code
             : !fine
               ? changes
-                  ? `It did not work (exit code ${code}). What is below says why.`
-                  : 'The file cannot be deployed like this. What is below says why.'
+                  ? `The deployment failed (exit code ${code}). See the output below.`
+                  : 'The file cannot be deployed. See the output below.'
               : changes
                 ? 'Deployed.'
                 : code === 0
                   ? 'Nothing would change.'
-                  : 'This would change. Nothing has been changed yet.';
+                  : 'Deploying would make these changes. Nothing has been changed yet.';
     redraw();
 }

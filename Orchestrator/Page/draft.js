@@ -27,7 +27,7 @@ export async function takeFiles(found) {
         if (isStackName(folder)) draft.stack ||= folder;
         draft.problem = await take(files, folder !== '');
     } catch (error) {
-        draft.problem = `They cannot be read: ${error.message}`;
+        draft.problem = `The files cannot be read: ${error.message}`;
     }
     redraw();
 }
@@ -39,13 +39,13 @@ export async function takeFiles(found) {
 async function take(files, isFolder) {
     const main = mainOf([...files.keys()], draft.text.trim() !== '');
     const text = main ? await textOf(files.get(main)) : '';
-    if (text === null) return `${main} is no text in UTF-8 or UTF-16: save it as UTF-8.`;
+    if (text === null) return `${main} is not UTF-8 or UTF-16 text: save it as UTF-8.`;
     if (main) draft.text = text;
     const others = [...files].filter(([name]) => name !== main);
     const wanted = isFolder ? await namedAmong(others) : others;
     const size = [...new Map([...draft.files, ...wanted]).values()].reduce((sum, file) => sum + file.size, 0);
     if (size > MostBytes)
-        return `The files have ${bytes(size)}, and ${bytes(MostBytes)} can be sent from here. Use the command.`;
+        return `The files total ${bytes(size)}, but the upload limit is ${bytes(MostBytes)}. Use the CLI instead.`;
     // Read at once: a file that is changed later could not be read any more.
     for (const [name, file] of wanted) draft.files.set(name, new Blob([await file.arrayBuffer()]));
     return '';

@@ -16,7 +16,7 @@ export function eventsView() {
     const growth = new Growth();
     let events = [];
     let place = '';
-    let problem = 'Asking…';
+    let problem = 'Loading…';
 
     async function listen({ signal }, goesOn) {
         const question = place ? { after: place } : { since: Math.floor(now() / 1000) - 86_400 };
@@ -55,9 +55,9 @@ export function eventsView() {
                 filterField('failed, web, node=host1'),
                 h(
                     'select',
-                    { 'aria-label': 'Kind', value: kind, onchange: event => remember('kind', event.target.value) },
-                    h('option', { value: '' }, 'of all kinds'),
-                    Kinds.map(one => h('option', { key: one, value: one }, `of ${one}s`)),
+                    { 'aria-label': 'Type', value: kind, onchange: event => remember('kind', event.target.value) },
+                    h('option', { value: '' }, 'All events'),
+                    Kinds.map(one => h('option', { key: one, value: one }, `${capital(one)} events`)),
                 ),
             ),
             table(
@@ -66,7 +66,7 @@ export function eventsView() {
                 rows,
                 event => event.place ?? event.timeNano,
                 growth,
-                problem || (events.length > 0 ? 'No event fits the filter.' : 'Nothing has happened.'),
+                problem || (events.length > 0 ? 'No events match the filter.' : 'No events.'),
             ),
         );
     }
@@ -84,11 +84,11 @@ export function eventsView() {
 
 const Columns = [
     {
-        title: 'When',
+        title: 'Time',
         cell: event => h('span', { class: 'mono', title: fullMoment(event.time * 1000) }, moment(event.time * 1000)),
     },
     {
-        title: 'What',
+        title: 'Event',
         cell: event =>
             h(
                 'span',

@@ -9,7 +9,7 @@ import { ago, fullMoment, imageOf } from './words.js';
 const Longest = 400;
 
 export function history(service, revisions, problem) {
-    if (!revisions) return h('p', { class: 'empty' }, problem || 'Asking…');
+    if (!revisions) return h('p', { class: 'empty' }, problem || 'Loading…');
     return h(
         'ol',
         { class: 'history' },
@@ -21,10 +21,11 @@ export function history(service, revisions, problem) {
                     'div',
                     { class: 'what' },
                     h('b', null, `Revision ${revision.Number}`),
-                    revision.Current && badge('now', 'good'),
+                    revision.Current && badge('current', 'good'),
                     h('span', { class: 'soft', title: fullMoment(revision.CreatedAt) }, ago(revision.CreatedAt)),
                     revision.Running > 0 && h('span', { class: 'soft' }, `${revision.Running} running`),
-                    !revision.Current && actButton('Roll back to this', () => rollBack(service, revision.Number)),
+                    !revision.Current
+                        && actButton('Roll back to this revision', () => rollBack(service, revision.Number)),
                 ),
                 revision.Changes
                     ? h(
@@ -43,9 +44,9 @@ export function history(service, revisions, problem) {
                                   change.After !== undefined && h('ins', null, change.After.slice(0, Longest)),
                               ),
                           ),
-                          revision.Changes.length === 0 && h('li', { class: 'soft' }, 'Its tasks were restarted.'),
+                          revision.Changes.length === 0 && h('li', { class: 'soft' }, 'The tasks were restarted.'),
                       )
-                    : h('p', { class: 'soft' }, `The oldest that is kept, with image ${imageOf(revision.Image)}`),
+                    : h('p', { class: 'soft' }, `Oldest stored revision, with image ${imageOf(revision.Image)}`),
             ),
         ),
     );

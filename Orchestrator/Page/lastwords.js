@@ -23,5 +23,5 @@ export function lastWords(task) {
         );
     }
     const lines = known.get(task.ID).get('once');
-    return lines?.length > 0 ? h('pre', { class: 'words', 'aria-label': 'Its last words' }, lines.join('\n')) : null;
+    return lines?.length > 0 ? h('pre', { class: 'words', 'aria-label': 'Last log lines' }, lines.join('\n')) : null;
 }

@@ -53,7 +53,7 @@ function move() {
         view?.end?.();
         closeAct();
         const make = rest.length > 0 ? Single[kind] : Views[kind];
-        view = make ? make(rest) : { title: 'Nothing here', draw: nothing };
+        view = make ? make(rest) : { title: 'Not found', draw: nothing };
         const isFirst = place === null;
         place = next;
         paint();
@@ -70,7 +70,7 @@ const nothing = () =>
     h(
         'div',
         null,
-        h('h1', { tabindex: -1 }, 'Nothing here'),
+        h('h1', { tabindex: -1 }, 'Not found'),
         h('p', { class: 'empty' }, 'There is no such view. ', link([], null, 'See the map')),
     );
 
@@ -79,7 +79,7 @@ function paint() {
     const [kind = ''] = here().parts;
     draw(
         document.getElementById('page'),
-        h('button', { class: 'skip', onclick: () => document.querySelector('main h1')?.focus() }, 'To the content'),
+        h('button', { class: 'skip', onclick: () => document.querySelector('main h1')?.focus() }, 'Skip to content'),
         h(
             'nav',
             { class: 'menu', 'aria-label': 'Views' },
@@ -99,7 +99,7 @@ function paint() {
                 && h(
                     'div',
                     { class: 'who' },
-                    session.LooksOnly && h('span', { class: 'badge' }, 'looks only'),
+                    session.LooksOnly && h('span', { class: 'badge' }, 'read-only'),
                     h('span', { title: `Signed in until ${fullMoment(session.ExpiresAt)}` }, session.Node),
                     h('button', { class: 'small', onclick: () => askToSignIn('') }, 'Sign out'),
                 ),
@@ -112,8 +112,8 @@ function paint() {
                     'p',
                     null,
                     capital(cluster.problem),
-                    '. It is tried again',
-                    cluster.known ? '; what you see is how it was.' : '.',
+                    '. Reconnecting',
+                    cluster.known ? '; showing the last known state.' : '.',
                 ),
         ),
         h(
@@ -121,7 +121,7 @@ function paint() {
             { id: 'main', class: cluster.problem ? 'stale' : null },
             cluster.known
                 ? h('div', { key: place }, view.draw())
-                : !cluster.problem && h('p', { class: 'empty' }, 'Asking the cluster…'),
+                : !cluster.problem && h('p', { class: 'empty' }, 'Loading the cluster state…'),
         ),
     );
     drawAct();

@@ -10,12 +10,12 @@ import { h, redraw } from './view.js';
 import { byName, bytes, count, cpus, fullMoment, imageOf, number } from './words.js';
 
 const Meanings = {
-    failed: 'Failed within the last 10 minutes, or with nothing in its place',
-    waiting: 'Waits for a node',
-    starting: 'Has a node, and gets ready',
-    running: 'Runs',
-    stopping: 'Runs, and is to stop',
-    ended: 'Has ended, or was replaced',
+    failed: 'Failed within the last 10 minutes, or not yet replaced by a running task',
+    waiting: 'Waiting for a node',
+    starting: 'Assigned to a node and starting',
+    running: 'Running',
+    stopping: 'Still running, but being stopped',
+    ended: 'Finished or replaced',
 };
 
 export function mapView() {
@@ -70,7 +70,7 @@ export function mapView() {
                 filterField('web, node:host1, label:tier=front', true),
                 h(
                     'div',
-                    { class: 'legend', role: 'group', 'aria-label': 'Tasks that are shown' },
+                    { class: 'legend', role: 'group', 'aria-label': 'Task states to show' },
                     Kinds.map(kind =>
                         h(
                             'button',
@@ -103,13 +103,13 @@ export function mapView() {
                 && h(
                     'p',
                     { class: 'empty' },
-                    'No service runs here yet. ',
-                    link(['deploy'], null, 'Deploy a compose file'),
-                    ', or create one: ',
+                    'There are no services yet. ',
+                    link(['deploy'], null, 'Deploy a Compose file'),
+                    ', or create a service: ',
                     h('code', null, 'swarmnet service create --name web IMAGE'),
                 ),
             nodes.length === 0
-                && h('p', { class: 'empty' }, filter ? 'Nothing here fits the filter.' : 'The cluster has no nodes.'),
+                && h('p', { class: 'empty' }, filter ? 'Nothing matches the filter.' : 'The cluster has no nodes.'),
         );
     }
 
@@ -156,7 +156,7 @@ export function mapView() {
                         class: `cell ${kind}`,
                         href: addressOf('tasks', task.ID),
                         tabindex: task === stop ? 0 : -1,
-                        'aria-label': `${task.Name}: ${task.State}${kind === 'stopping' ? ', is to stop' : ''}`,
+                        'aria-label': `${task.Name}: ${task.State}${kind === 'stopping' ? ', stopping' : ''}`,
                         onfocus: () => {
                             stops.set(group, task.ID);
                             redraw();

@@ -49,7 +49,7 @@ export function nodesView() {
                 null,
                 h('h1', { tabindex: -1 }, 'Nodes'),
                 h('div', { class: 'tools' }, filterField('host1, label:disk=ssd', true)),
-                table('Nodes', columns, rows, node => node.ID, growth, 'No node fits the filter.'),
+                table('Nodes', columns, rows, node => node.ID, growth, 'No nodes match the filter.'),
             );
         },
     };
@@ -92,8 +92,8 @@ export function nodeView([id]) {
                     availability === 'active' && actButton('Pause', () => setAvailability(node, 'pause')),
                     availability !== 'drain' && actButton('Drain', () => setAvailability(node, 'drain')),
                     node.Spec.Role === 'manager'
-                        ? actButton('Make it a worker', () => demoteNode(node))
-                        : actButton('Make it a manager', () => promoteNode(node)),
+                        ? actButton('Demote to worker', () => demoteNode(node))
+                        : actButton('Promote to manager', () => promoteNode(node)),
                     node.Spec.Role !== 'manager' && actButton('Remove', () => removeNode(node), 'danger'),
                 ),
             ),
@@ -119,7 +119,7 @@ function description(node, more) {
         [
             `${words(reserved ?? 0)} reserved`,
             `${use === undefined ? '–' : words(use ?? 0)} used`,
-            `${words(total ?? 0)} in all`,
+            `${words(total ?? 0)} total`,
         ].join(', ');
     return facts([
         ['CPU', sums(cpus, kept.NanoCPUs, used?.nanoCpus, all.NanoCPUs)],
@@ -144,11 +144,11 @@ function description(node, more) {
             'Networks',
             more?.Networks
                 && (more.Networks.Err
-                    ?? (more.Networks.Encrypts ? 'carried, encrypted' : 'carried, but it cannot encrypt')),
+                    ?? (more.Networks.Encrypts ? 'available, with encryption' : 'available, without encryption')),
         ],
-        ['Ports that lead nowhere', more?.Networks?.ClosedPorts?.join(', ')],
+        ['Unreachable published ports', more?.Networks?.ClosedPorts?.join(', ')],
         [
-            'Runs tasks with',
+            'Runtime',
             engine?.Labels?.['swarmnet.runtime'] === 'process'
                 ? 'plain processes'
                 : `Docker ${engine?.EngineVersion ?? ''}`,
@@ -172,7 +172,7 @@ function waiting(more) {
         && h(
             'div',
             null,
-            h('h2', null, 'What waits, and this node'),
+            h('h2', null, 'Whether pending tasks fit this node'),
             h(
                 'ul',
                 { class: 'plain' },

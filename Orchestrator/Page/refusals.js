@@ -15,7 +15,7 @@ export function refusalsOf(next) {
             'p',
             { class: 'why' },
             refusal.Summary,
-            h('span', { class: 'soft' }, `; tried again when ${refusal.Wakes}`),
+            h('span', { class: 'soft' }, `; retried when ${refusal.Wakes}`),
         ),
         h(
             'ul',
@@ -51,6 +51,6 @@ function remedy(text) {
         { class: 'remedy' },
         h('code', null, text),
         h('button', { onclick: () => copy(text) }, wasCopied(text) ? 'Copied' : 'Copy'),
-        command && actButton('Do it', () => proposed(command)),
+        command && actButton('Apply fix', () => proposed(command)),
     );
 }

@@ -43,7 +43,7 @@ export async function ask(path, question = {}, options = {}) {
     }).catch(lost('the server cannot be reached'));
     if (answer.ok) return answer;
     // Several answers may say so; the first one takes the token away.
-    if (answer.status === 401) askToSignIn(storedToken() && 'The token has ended or was revoked.');
+    if (answer.status === 401) askToSignIn(storedToken() && 'The token has expired or was revoked.');
     throw new Refusal(await reasonOf(answer), answer.status);
 }
 
@@ -59,7 +59,7 @@ async function reasonOf(answer) {
     try {
         return JSON.parse(text).message ?? text;
     } catch {
-        return text && text.length < 300 && !text.startsWith('<') ? text : `the server answers ${answer.status}`;
+        return text && text.length < 300 && !text.startsWith('<') ? text : `HTTP error ${answer.status}`;
     }
 }
 
@@ -72,7 +72,7 @@ export async function* pieces(answer) {
     const reader = answer.body.getReader();
     try {
         while (true) {
-            const { done, value } = await reader.read().catch(lost('the connection was cut'));
+            const { done, value } = await reader.read().catch(lost('the connection was lost'));
             if (done) return;
             yield value;
         }

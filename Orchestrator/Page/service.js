@@ -115,7 +115,7 @@ const closedPorts = closed =>
     && h(
         'section',
         { class: 'attention' },
-        h('h2', null, 'Its published ports do not lead to it everywhere'),
+        h('h2', null, 'Published ports are unreachable on some nodes'),
         h(
             'ul',
             null,
@@ -137,8 +137,8 @@ function progress(service) {
         h(
             'span',
             { class: 'buttons' },
-            update.state.endsWith('paused') && actButton('Let it go on', () => promote(service)),
-            !update.state.startsWith('rollback') && actButton('Take it back', () => abort(service)),
+            update.state.endsWith('paused') && actButton('Continue update', () => promote(service)),
+            !update.state.startsWith('rollback') && actButton('Abort update', () => abort(service)),
         ),
     );
 }

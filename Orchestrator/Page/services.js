@@ -28,7 +28,7 @@ export function servicesView() {
         { title: 'State', cell: service => stateCell(service, bad) },
         { title: 'Ports', isLong: true, cell: service => portsOf(service) },
         { title: 'Stack', cell: service => stackOf(service) },
-        { title: 'Changed', cell: service => ago(service.UpdatedAt) },
+        { title: 'Updated', cell: service => ago(service.UpdatedAt) },
     ];
     return {
         title: 'Services',
@@ -58,8 +58,8 @@ export function servicesView() {
                     service => service.ID,
                     growth,
                     cluster.services.size > 0
-                        ? 'No service fits the filter.'
-                        : 'There are no services yet. Deploy a compose file, or create one: '
+                        ? 'No services match the filter.'
+                        : 'There are no services yet. Deploy a Compose file, or create a service: '
                               + 'swarmnet service create --name web IMAGE',
                 ),
             );
@@ -98,7 +98,7 @@ function stateCell(service, bad) {
         );
     }
     const trouble = bad.get(service.ID);
-    if (!trouble) return badge('fine', 'good');
+    if (!trouble) return badge('OK', 'good');
     return badge(
         { failing: 'failing', waiting: 'waiting', held: 'starting', job: 'last run failed', update: update?.words }[
             trouble.kind

@@ -27,7 +27,7 @@ const runs = job =>
     listed(
         (job?.Runs ?? [])
             .toReversed()
-            .map(run => `${run.Outcome === 'open' ? 'runs' : run.Outcome}, began ${fullMoment(run.StartedAt)}`),
+            .map(run => `${run.Outcome === 'open' ? 'running' : run.Outcome}, started ${fullMoment(run.StartedAt)}`),
     );
 
 /** @param networks all of the cluster, whose names stand for their ids; undefined: not known yet */
@@ -57,7 +57,7 @@ export function settings(service, networks) {
             'Mounts',
             listed(
                 (container.Mounts ?? []).map(
-                    one => `${one.Source ?? ''} → ${one.Target}${one.ReadOnly ? ' (read only)' : ''}`,
+                    one => `${one.Source ?? ''} → ${one.Target}${one.ReadOnly ? ' (read-only)' : ''}`,
                 ),
             ),
         ],
@@ -71,7 +71,7 @@ export function settings(service, networks) {
                     `${update.Parallelism || 'all'} at once`,
                     update.Delay && `${nanoseconds(update.Delay)} apart`,
                     update.Order,
-                    update.FailureAction && `when they fail: ${update.FailureAction}`,
+                    update.FailureAction && `on failure: ${update.FailureAction}`,
                 ]
                     .filter(Boolean)
                     .join(', '),

@@ -42,7 +42,7 @@ export async function signIn(token) {
         if (token === storedToken()) localStorage.removeItem(Key);
         return null;
     }
-    if (!answer.ok) throw new Error(`the server answers ${answer.status}`);
+    if (!answer.ok) throw new Error(`HTTP error ${answer.status}`);
     localStorage.setItem(Key, token);
     return await answer.json();
 }
@@ -74,16 +74,16 @@ function start(form) {
             if (await signIn(token)) open();
             else
                 news.textContent =
-                    'This token has ended or was revoked. Run “swarmnet ui” on a manager for another address.';
+                    'This token has expired or was revoked. Run “swarmnet ui” on a manager to get a new URL.';
         } catch (error) {
-            news.textContent = `That did not work: ${error.message}. Try it again.`;
+            news.textContent = `Sign-in failed: ${error.message}. Try again.`;
         }
     }
     form.addEventListener('submit', event => {
         event.preventDefault();
         const token = tokenIn(field.value);
         if (token) attempt(token);
-        else news.textContent = 'This is no token. Paste the whole address that “swarmnet ui” has printed.';
+        else news.textContent = 'This is not a valid token. Paste the full URL that “swarmnet ui” printed.';
     });
     news.textContent = sessionStorage.getItem(News) ?? '';
     sessionStorage.removeItem(News);

@@ -21,7 +21,7 @@ export function stacks() {
 
 export function stackList() {
     const all = stacks();
-    if (all.length === 0) return h('p', { class: 'soft' }, 'There are none yet.');
+    if (all.length === 0) return h('p', { class: 'soft' }, 'There are no stacks yet.');
     return h(
         'ul',
         { class: 'stacks' },

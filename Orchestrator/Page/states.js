@@ -64,7 +64,7 @@ export function updateOf(service) {
     const status = service.UpdateStatus;
     const words = {
         updating: 'updating',
-        paused: status?.Canary ? 'waits for your decision' : 'update paused',
+        paused: status?.Canary ? 'waiting for promotion' : 'update paused',
         rollback_started: 'rolling back',
         rollback_paused: 'rollback paused',
         rollback_completed: 'rolled back',

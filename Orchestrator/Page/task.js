@@ -23,7 +23,7 @@ export function taskView([id]) {
                 'div',
                 null,
                 h('h1', { tabindex: -1 }, 'Task'),
-                h('p', { class: 'empty' }, 'This task is not kept any more. ', link([], null, 'See the map')),
+                h('p', { class: 'empty' }, 'This task is no longer stored. ', link([], null, 'See the map')),
             );
         const service = cluster.services.get(task.ServiceID);
         const more = details.get(task.State);
@@ -68,7 +68,7 @@ export function taskView([id]) {
                 'div',
                 { class: 'columns' },
                 facts([
-                    ['Wanted', task.Desired],
+                    ['Desired state', task.Desired],
                     [
                         'Exit code',
                         isOver(task) && task.ExitCode !== undefined && task.NodeID ? String(task.ExitCode) : '',
@@ -86,7 +86,7 @@ export function taskView([id]) {
                         ),
                     ],
                     [
-                        'Ports of its node',
+                        'Host ports',
                         (more?.Status.PortStatus?.Ports ?? [])
                             .map(port => `${port.PublishedPort}→${port.TargetPort}`)
                             .join(', '),
@@ -129,7 +129,7 @@ function use(task, more) {
         );
     return h(
         'dl',
-        { class: 'facts', attach: needsUsage, 'aria-label': 'Use' },
+        { class: 'facts', attach: needsUsage, 'aria-label': 'Resource usage' },
         row(
             'CPU',
             now?.nanoCpus === undefined || now.nanoCpus === null ? '–' : cpus(now.nanoCpus),
@@ -153,7 +153,7 @@ function others(task) {
         && h(
             'div',
             null,
-            h('h2', null, `${count(all.length, 'other task')} had this place`),
+            h('h2', null, `${count(all.length, 'other task')} in this slot`),
             h(
                 'ul',
                 { class: 'plain' },

@@ -18,7 +18,7 @@ export function taskTable(tasks, growth, other) {
             { title: 'Task', cell: task => link(['tasks', task.ID], { class: 'name' }, task.Name) },
             { title: 'State', cell: task => sign(kindOf(task), task.State) },
             {
-                title: 'For',
+                title: 'Time in state',
                 cell: task => h('span', { title: fullMoment(task.Since) }, lasting(ageOf(task))),
             },
             other === 'node'
@@ -37,7 +37,7 @@ export function taskTable(tasks, growth, other) {
                   },
             { title: 'Revision', isNumber: true, cell: task => task.Revision },
             {
-                title: 'What goes on',
+                title: 'Message',
                 isLong: true,
                 cell: task => (kindOf(task) === 'running' || reasonOf(task) === task.State ? '' : reasonOf(task)),
             },
@@ -45,6 +45,6 @@ export function taskTable(tasks, growth, other) {
         rows,
         task => task.ID,
         growth,
-        'It has no tasks.',
+        'There are no tasks.',
     );
 }

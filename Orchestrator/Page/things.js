@@ -29,7 +29,7 @@ function listView(kind, title, path, columns, nameOf, empty, more) {
                 h('h1', { tabindex: -1 }, title),
                 h('div', { class: 'tools' }, filterField('part of a name')),
                 !all
-                    ? h('p', { class: 'empty' }, list.problem || 'Asking…')
+                    ? h('p', { class: 'empty' }, list.problem || 'Loading…')
                     : table(
                           title,
                           [
@@ -52,7 +52,7 @@ function listView(kind, title, path, columns, nameOf, empty, more) {
                           rows,
                           one => one.ID ?? one.Id,
                           growth,
-                          all.length > 0 ? `No ${kind} fits the filter.` : empty,
+                          all.length > 0 ? `No ${kind}s match the filter.` : empty,
                       ),
             );
         }
@@ -105,7 +105,7 @@ export const networksView = listView(
             ],
         },
         { title: 'Services', isLong: true, cell: one => serviceLinks(usersOf(one).map(service => service.Spec.Name)) },
-        { title: 'Made', cell: one => ago(one.Created) },
+        { title: 'Created', cell: one => ago(one.Created) },
     ],
     one => one.Name,
     'There are no networks.',
@@ -128,7 +128,7 @@ const fileColumns = [
             ),
     },
     { title: 'Labels', isLong: true, cell: one => labelBadges(one.Spec.Labels) },
-    { title: 'Changed', cell: one => ago(one.UpdatedAt) },
+    { title: 'Updated', cell: one => ago(one.UpdatedAt) },
 ];
 
 /** Which versions there are, and who has them. */
@@ -145,12 +145,12 @@ function versions(answer) {
                           'li',
                           { key: version.ID },
                           `Version ${version.Number}, ${ago(version.CreatedAt)}`,
-                          version.Current && badge('now', 'good'),
+                          version.Current && badge('current', 'good'),
                           h('span', { class: 'soft' }, ` ${count(version.Running, 'running task')}`),
                       ),
                   ),
           )
-        : h('p', { class: 'soft' }, answer.problem || 'Asking…');
+        : h('p', { class: 'soft' }, answer.problem || 'Loading…');
 }
 
 export const secretsView = listView(
@@ -159,7 +159,7 @@ export const secretsView = listView(
     'api/secrets',
     fileColumns,
     one => one.Spec.Name,
-    'There are no secrets. Make one: swarmnet secret create NAME FILE',
+    'There are no secrets. Create one: swarmnet secret create NAME FILE',
     (one, answer) => versions(answer),
 );
 
@@ -172,7 +172,7 @@ export const configsView = listView(
     'api/configs',
     fileColumns,
     one => one.Spec.Name,
-    'There are no configs. Make one: swarmnet config create NAME FILE',
+    'There are no configs. Create one: swarmnet config create NAME FILE',
     (one, answer) => [
         h('pre', { class: 'output', tabindex: 0, 'aria-label': 'Content' }, textOf(one.Spec.Data)),
         versions(answer),

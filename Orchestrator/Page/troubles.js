@@ -27,7 +27,7 @@ function* nodeTroubles() {
                 node,
                 since: Date.parse(node.UpdatedAt),
                 title: `is ${node.Status.State}`,
-                reason: node.Status.Message || manager?.Problem || 'It does not answer the managers.',
+                reason: node.Status.Message || manager?.Problem || 'The node is not responding to the managers.',
             };
         else if (manager && manager.Reachability !== 'reachable')
             yield {
@@ -36,7 +36,7 @@ function* nodeTroubles() {
                 node,
                 since: Date.parse(node.UpdatedAt),
                 title: 'cannot be reached as a manager',
-                reason: manager.Problem || `${nodeName(node)} does not answer the other managers.`,
+                reason: manager.Problem || `${nodeName(node)} is not responding to the other managers.`,
             };
         const engine = node.Description.Engine?.Labels ?? {};
         for (const name of ['swarmnet.runtime-error', 'swarmnet.network-error'])
@@ -46,7 +46,7 @@ function* nodeTroubles() {
                     kind: 'node',
                     node,
                     since: Date.parse(node.UpdatedAt),
-                    title: name.includes('runtime') ? 'cannot run tasks' : 'carries no networks',
+                    title: name.includes('runtime') ? 'cannot run tasks' : 'cannot set up networks',
                     reason: engine[name],
                 };
     }

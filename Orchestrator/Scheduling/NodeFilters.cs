@@ -107,22 +107,23 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeContent,
             Detail = RefusalDetails.Plugins,
         },
-        new("networks", FilterScope.Fixed, CarriesNetworks, (_, n) => $"no networks on {Nodes(n)}")
+        new("networks", FilterScope.Fixed, CarriesNetworks, (_, n) => $"networking unavailable on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeNetworks,
             Detail = (_, candidate) => NetworkRefusals.Node(candidate.Node),
         },
-        new("pull policy", FilterScope.Fixed, KnowsPullPolicies, (_, n) => $"unknown pull policy on {Nodes(n)}")
+        new("pull policy", FilterScope.Fixed, KnowsPullPolicies, (_, n) => $"unsupported pull policy on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.PullPolicy(candidate),
         },
-        new("secrets and configs", FilterScope.Fixed, GivesFiles, (_, n) => $"no secrets and configs on {Nodes(n)}")
+        new("secrets and configs", FilterScope.Fixed, GivesFiles,
+            (_, n) => $"secrets and configs not supported on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.Files(candidate),
         },
-        new("templates", FilterScope.Fixed, KnowsConditions, (_, n) => $"unknown templates on {Nodes(n)}")
+        new("templates", FilterScope.Fixed, KnowsConditions, (_, n) => $"unsupported template on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.Conditions(candidate),
@@ -144,7 +145,8 @@ internal static class NodeFilters
             Wakes = WakeEvents.TaskEnds,
             Detail = RefusalDetails.Replicas,
         },
-        new("dependencies", FilterScope.Group, MeetsDependencies, (_, n) => $"nothing to share on {Nodes(n)}")
+        new("dependencies", FilterScope.Group, MeetsDependencies,
+            (_, n) => $"no task to share a network or volumes with on {Nodes(n)}")
         {
             Wakes = WakeEvents.TaskPlaced | WakeEvents.TaskEnds,
             Detail = RefusalDetails.Dependencies,

@@ -14,7 +14,7 @@ internal static class PlacementFit
             return $"node {name} is drained";
         if (FirstUnmet(node, spec) is { } unmet)
             return $"node {name} does not meet {unmet}";
-        return HasPlatform(node, spec) ? null : $"node {name} has another platform";
+        return HasPlatform(node, spec) ? null : $"node {name} has an unsupported platform";
     }
 
     /// <summary>The spec's constraints let its tasks be there.</summary>
@@ -24,7 +24,7 @@ internal static class PlacementFit
     {
         foreach (var constraint in ParsedConstraints.Of(spec).Hard)
             if (constraint?.Holds(node) != true)
-                return constraint?.Text ?? "a constraint that is no expression";
+                return constraint?.Text ?? "an invalid constraint";
         return null;
     }
 

@@ -56,11 +56,11 @@ internal sealed class PageTests
         var host = page.GetByRole(AriaRole.Region, new() { Name = "host1" });
         await Expect(host.GetByRole(AriaRole.Link, new() { NameRegex = new Regex("^web\\.[1-3]: running") })).ToHaveCountAsync(3);
         var waits = page.GetByRole(AriaRole.Region, new() { NameRegex = new Regex("Needs attention") });
-        await Expect(waits).ToContainTextAsync("db 1 task waits for a node");
-        await Expect(waits).ToContainTextAsync("asked node.labels.disk==ssd, it has none");
-        await waits.GetByRole(AriaRole.Button, new() { Name = "Do it" }).ClickAsync();
-        await Dialog(page, "Do it").ClickAsync();
-        await Expect(page.GetByText("Nothing waits, nothing fails")).ToBeVisibleAsync();
+        await Expect(waits).ToContainTextAsync("db 1 task waiting for a node");
+        await Expect(waits).ToContainTextAsync("requires node.labels.disk==ssd, the node has no value");
+        await waits.GetByRole(AriaRole.Button, new() { Name = "Apply fix" }).ClickAsync();
+        await Dialog(page, "Run").ClickAsync();
+        await Expect(page.GetByText("Nothing is pending or failing")).ToBeVisibleAsync();
         await Expect(host.GetByRole(AriaRole.Link, new() { NameRegex = new Regex("^db\\.1: running") })).ToBeVisibleAsync();
     }
 
@@ -68,7 +68,7 @@ internal sealed class PageTests
     public async Task A_compose_file_is_looked_at_and_then_deployed()
     {
         var page = await OpenAsync("deploy");
-        await page.GetByLabel("Name of the stack").FillAsync("shop");
+        await page.GetByLabel("Stack name").FillAsync("shop");
         await page.GetByLabel("Compose file").FillAsync("""
             services:
               worker:
@@ -79,10 +79,10 @@ internal sealed class PageTests
             secrets:
               key: { file: ./key.txt }
             """);
-        await Expect(page.GetByText("The file names key.txt")).ToBeVisibleAsync();
-        var plan = page.GetByRole(AriaRole.Button, new() { Name = "Show what would change" });
+        await Expect(page.GetByText("Missing file key.txt")).ToBeVisibleAsync();
+        var plan = page.GetByRole(AriaRole.Button, new() { Name = "Preview changes" });
         await plan.ClickAsync();
-        await Expect(page.GetByLabel("What the command says")).ToContainTextAsync("key.txt");
+        await Expect(page.GetByLabel("Command output")).ToContainTextAsync("key.txt");
         Assert.That((await _daemon.Api.ReadAsync("/services")).AsArray(), Is.Empty, "a file is missing");
 
         await page.Locator("input[type=file]").SetInputFilesAsync(new FilePayload
@@ -90,7 +90,7 @@ internal sealed class PageTests
             Name = "key.txt", MimeType = "text/plain", Buffer = "open sesame"u8.ToArray(),
         });
         await plan.ClickAsync();
-        await Expect(page.GetByLabel("What the command says")).ToContainTextAsync("+ service shop_worker");
+        await Expect(page.GetByLabel("Command output")).ToContainTextAsync("+ service shop_worker");
         Assert.That((await _daemon.Api.ReadAsync("/services")).AsArray(), Is.Empty, "it only tells");
         await page.GetByRole(AriaRole.Button, new() { Name = "Deploy", Exact = true }).ClickAsync();
         await Expect(page.GetByText("Deployed.")).ToBeVisibleAsync();
@@ -125,9 +125,9 @@ internal sealed class PageTests
 
         var page = await OpenAsync("deploy");
         await DropAsync(page, folder);
-        await Expect(page.GetByLabel("Name of the stack")).ToHaveValueAsync("shop");
+        await Expect(page.GetByLabel("Stack name")).ToHaveValueAsync("shop");
         await Expect(page.GetByLabel("Compose file")).ToHaveValueAsync(new Regex("^services:"));
-        await Expect(page.GetByRole(AriaRole.Button, new() { NameRegex = new Regex("^Take .* away$") })).ToHaveCountAsync(2);
+        await Expect(page.GetByRole(AriaRole.Button, new() { NameRegex = new Regex("^Remove the file ") })).ToHaveCountAsync(2);
         await page.GetByRole(AriaRole.Button, new() { Name = "Deploy", Exact = true }).ClickAsync();
         await Expect(page.GetByText("Deployed.")).ToBeVisibleAsync();
         await Eventually.Get("what the task has of its files",
@@ -144,8 +144,8 @@ internal sealed class PageTests
         await File.WriteAllTextAsync(site, "hello");
         var page = await OpenAsync("deploy");
         await DropAsync(page, compose, site);
-        await Expect(page.GetByText("The file names more.txt")).ToBeVisibleAsync();
-        await Expect(page.GetByText("The file names")).ToHaveCountAsync(1);
+        await Expect(page.GetByText("Missing file more.txt")).ToBeVisibleAsync();
+        await Expect(page.GetByText("Missing file")).ToHaveCountAsync(1);
     }
 
     [Test]
@@ -163,7 +163,7 @@ internal sealed class PageTests
 
         await page.GetByRole(AriaRole.Link, new() { Name = "History" }).ClickAsync();
         await Expect(page.GetByText("Replicas")).ToBeVisibleAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Roll back to this" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Roll back to this revision" }).ClickAsync();
         await Dialog(page, "Roll back").ClickAsync();
         await Expect(page.GetByText("Done.")).ToBeVisibleAsync();
         Assert.That(await _daemon.Api.RunningAsync("web"), Has.Length.EqualTo(1));
@@ -231,11 +231,11 @@ internal sealed class PageTests
         var page = await OpenAsync("services");
         await Expect(page.GetByText("There are no services yet.")).ToBeVisibleAsync();
         await _daemon.Kill9Async();
-        await Expect(page.GetByText("what you see is how it was")).ToBeVisibleAsync();
+        await Expect(page.GetByText("showing the last known state")).ToBeVisibleAsync();
         await _daemon.StartAgainAsync();
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 1, "sleep", "6000"));
         await Expect(page.GetByRole(AriaRole.Row, new() { Name = "web 1/1" })).ToBeVisibleAsync();
-        await Expect(page.GetByText("what you see is how it was")).ToHaveCountAsync(0);
+        await Expect(page.GetByText("showing the last known state")).ToHaveCountAsync(0);
     }
 
     /// <summary>A browser has six connections for all pages of a host.</summary>
@@ -268,9 +268,9 @@ internal sealed class PageTests
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 1, "sleep", "6000"));
         var page = await OpenAsync("services/web", "--look-only");
-        await Expect(page.GetByText("looks only")).ToBeVisibleAsync();
+        await Expect(page.GetByText("read-only", new() { Exact = true })).ToBeVisibleAsync();
         await Expect(page.GetByText("1/1")).ToBeVisibleAsync();
-        Assert.That(await page.GetByRole(AriaRole.Button).AllInnerTextsAsync(), Is.EqualTo((string[])["To the content", "Sign out"]));
+        Assert.That(await page.GetByRole(AriaRole.Button).AllInnerTextsAsync(), Is.EqualTo((string[])["Skip to content", "Sign out"]));
     }
 
     [Test]
@@ -280,11 +280,11 @@ internal sealed class PageTests
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "host1" })).ToBeVisibleAsync();
         var token = (await _daemon.SwarmnetAsync("ui", "--ls")).Succeeded().Split('\n')[1].Split(' ')[0];
         (await _daemon.SwarmnetAsync("ui", "--revoke", token)).Succeeded();
-        await Expect(page.GetByLabel("Address or token")).ToBeVisibleAsync();
-        await Expect(page.GetByText("The token has ended or was revoked.")).ToBeVisibleAsync();
+        await Expect(page.GetByLabel("URL or token")).ToBeVisibleAsync();
+        await Expect(page.GetByText("The token has expired or was revoked.")).ToBeVisibleAsync();
 
         var address = (await _daemon.SwarmnetAsync("ui", "--no-open")).Succeeded();
-        await page.GetByLabel("Address or token").FillAsync(address);
+        await page.GetByLabel("URL or token").FillAsync(address);
         await page.GetByRole(AriaRole.Button, new() { Name = "Sign in" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "host1" })).ToBeVisibleAsync();
         Assert.That(page.Url, Does.EndWith("/nodes"), "back where it was");

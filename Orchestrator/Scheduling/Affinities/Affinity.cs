@@ -49,7 +49,7 @@ public sealed class Affinity
         };
         if (Key == AffinityKey.Label && NodeAttribute.IsPrefixed(expression.Key))
             throw new ExpressionException(text, expression.KeyPosition,
-                $"'{expression.Key}' is of nodes, and belongs in a constraint or behind @");
+                $"'{expression.Key}' is a node attribute: use it in a constraint or after @");
         Label = Key == AffinityKey.Stack ? StackLabels.Namespace : expression.Key;
         IsNegative = expression.Operator is ExpressionOperator.NoneOf or ExpressionOperator.Absent;
         NamesSelf = Key is AffinityKey.Service or AffinityKey.Stack
@@ -141,12 +141,12 @@ public sealed class Affinity
             return (new ExpressionParser(text).Parse(), null);
         var key = text[(at + 1)..].Trim();
         if (key.Length == 0)
-            throw new ExpressionException(text, at + 2, "expected a key of nodes behind @, as in @ node.labels.zone");
+            throw new ExpressionException(text, at + 2, "expected a node key after @, as in @ node.labels.zone");
         var topology = ExpressionParser.IsKey(key) ? NodeAttribute.Find(key) : null;
         if (topology is null)
             throw new ExpressionException(text, text.IndexOf(key, at, StringComparison.Ordinal) + 1,
-                $"unknown key '{key}'; known are {NodeAttribute.Known}, and for labels of engines also their bare "
-                    + "names");
+                $"unknown key '{key}'; valid keys are {NodeAttribute.Known} (the prefix of an engine label is "
+                    + "optional)");
         return (new ExpressionParser(text[..at]).Parse(), topology);
     }
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.Scheduling.Explaining;
 internal static class NetworkRefusals
 {
     public static RefusalDetail LostNetwork(SpecialNodes group) => new(
-        $"asked the network {group.Request.LostNetwork}, it was removed", "name another network in the service");
+        $"required network {group.Request.LostNetwork} was removed", "attach the service to another network");
 
     public static RefusalDetail Encryption(SpecialNodes group) => new(
         $"network {group.Request.EncryptedNetwork!.Spec.Name} is encrypted, and "
@@ -20,7 +20,7 @@ internal static class NetworkRefusals
         return new(
             $"all {AddressSpace.Of(full).Count} addresses of network {full.Spec.Name} "
                 + $"({string.Join(", ", Subnets.Of(full))}) are in use",
-            $"end tasks on it that are not needed, or {group.Networks.RemedyFor(full)}");
+            $"stop unneeded tasks on the network, or {group.Networks.RemedyFor(full)}");
     }
 
     public static RefusalDetail PublishedPort(SpecialNodes group)
@@ -30,19 +30,20 @@ internal static class NetworkRefusals
         var name = group.Networks.PublisherOf(port)!.Spec.Name;
         return new(
             $"port {port.Number}/{RefusalDetails.ProtocolOf(port.Protocol)} is published on every node by {name}",
-            $"publish another port, or take it from {name}");
+            $"publish another port, or remove the port from {name}");
     }
 
     public static RefusalDetail Node(Node node) => node switch
     {
         { Description: { Networking: null, DaemonVersion: var version } } => new(
-            $"its version of swarmnet{(version.Length > 0 ? $" ({version})" : "")} knows no networks",
-            "upgrade swarmnet there"),
+            $"the node's swarmnet version{(version.Length > 0 ? $" ({version})" : "")} does not support networks",
+            "upgrade swarmnet on the node"),
         { Description.Networking.Error: { Length: > 0 } error } => new(
-            $"it cannot carry networks: {error}", "see what is wrong there: swarmnet doctor"),
+            $"networking is unavailable on the node: {error}", "run swarmnet doctor on the node"),
         { Number: > 0 } => new(
-            "its version of swarmnet does not support networks with several subnets", "upgrade swarmnet there"),
-        _ => new("it has no number in the networks yet",
-            $"it gets one when it is heard of, if it is not beyond {Defaults.MostNodeNumbers} nodes"),
+            "the node's swarmnet version does not support networks with several subnets",
+            "upgrade swarmnet on the node"),
+        _ => new("the node has no overlay node number yet",
+            $"wait for the node to connect; at most {Defaults.MostNodeNumbers} nodes can have a number"),
     };
 }

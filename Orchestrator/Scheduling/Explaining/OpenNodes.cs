@@ -9,8 +9,8 @@ namespace Orchestrator.Scheduling.Explaining;
 /// </summary>
 public static class OpenNodes
 {
-    public const string Remedy = "they need this version of swarmnet, the package wireguard-tools and the kernel's "
-        + "module (modprobe wireguard), then a restart of swarmnet; or they must leave";
+    public const string Remedy = "on those nodes, install this version of swarmnet and the wireguard-tools package, "
+        + "load the kernel module (modprobe wireguard) and restart swarmnet; or remove those nodes from the cluster";
 
     /// <summary>Nodes that are called by name; the others are counted.</summary>
     private const int MostNamed = 3;

@@ -23,15 +23,15 @@ internal static class RefusalDetails
         var (node, status) = (candidate.Node, candidate.Node.Status);
         if (status.State != NodeState.Ready)
             return new(
-                $"it is {(status.State == NodeState.Down ? "down" : "not heard of")}"
+                $"the node {(status.State == NodeState.Down ? "is down" : "has not sent a heartbeat")}"
                     + (status.Message.Length > 0 ? $": {status.Message}" : ""),
-                "start its daemon, or look what is wrong there: swarmnet doctor");
+                "start the node's daemon, or run swarmnet doctor on the node");
         if (node.Spec.Availability != Availability.Active)
             return new(
-                $"its availability is {(node.Spec.Availability == Availability.Drain ? "drain" : "pause")}",
+                $"the node's availability is {(node.Spec.Availability == Availability.Drain ? "drain" : "pause")}",
                 $"swarmnet node update --availability active {NameOf(node)}");
-        return new($"its runtime starts no tasks: {node.Description.RuntimeError}",
-            "repair the runtime there; see: swarmnet doctor");
+        return new($"the node's runtime cannot start tasks: {node.Description.RuntimeError}",
+            "repair the runtime on the node; see swarmnet doctor");
     }
 
     public static RefusalDetail Resources(SpecialNodes group, Candidate candidate) =>
@@ -41,25 +41,26 @@ internal static class RefusalDetails
     {
         var node = candidate.Node;
         if (group.Request.Constraints.FirstOrDefault(each => each?.Holds(node) != true) is not { } unmet)
-            return new("a constraint is no expression", "write the constraint otherwise");
-        var has = unmet.ValueOn(node) is { } value ? $"it has {value}" : "it has none";
-        return new($"asked {unmet.Text}, {has}", RemedyOf(unmet, node));
+            return new("a constraint is not a valid expression", "correct the constraint");
+        var has = unmet.ValueOn(node) is { } value ? $"the node has {value}" : "the node has no value";
+        return new($"requires {unmet.Text}, {has}", RemedyOf(unmet, node));
     }
 
     public static RefusalDetail PullPolicy(Candidate candidate) => new(
-        $"label {ServiceOptions.Pull.Label} is set, and its version of swarmnet{VersionOf(candidate)} does not know it",
-        $"upgrade swarmnet there, or take the label away: --label-rm {ServiceOptions.Pull.Label}");
+        $"the node's swarmnet version{VersionOf(candidate)} does not support the label {ServiceOptions.Pull.Label}",
+        $"upgrade swarmnet on the node, or remove the label: --label-rm {ServiceOptions.Pull.Label}");
 
     public static RefusalDetail Files(Candidate candidate) => new(
-        $"the service uses secrets or configs, and its swarmnet{VersionOf(candidate)} cannot give tasks any",
-        "upgrade swarmnet there; a host also needs a file system in memory (tmpfs) at /run or /dev/shm");
+        $"the service uses secrets or configs, but swarmnet{VersionOf(candidate)} on the node cannot provide them",
+        "upgrade swarmnet on the node; the host also needs an in-memory file system (tmpfs) at /run or /dev/shm");
 
     public static RefusalDetail Conditions(Candidate candidate) => new(
-        $"a template of the service has a condition, and its swarmnet{VersionOf(candidate)} knows none",
-        "upgrade swarmnet there, or write the template without {{if}}");
+        $"the node's swarmnet version{VersionOf(candidate)} does not support conditions in the service's templates",
+        "upgrade swarmnet on the node, or write the template without {{if}}");
 
     public static RefusalDetail Version(Candidate candidate, string feature) => new(
-        $"its version of swarmnet{VersionOf(candidate)} does not support {feature}", "upgrade swarmnet on the node");
+        $"the node's swarmnet version{VersionOf(candidate)} does not support {feature}",
+        "upgrade swarmnet on the node");
 
     private static string VersionOf(Candidate candidate) =>
         candidate.Node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
@@ -68,60 +69,65 @@ internal static class RefusalDetails
     {
         var missing = group.UnmetDependency(candidate);
         var name = missing.Dependency.Service;
-        var asked = $"asked the {missing.Dependency.What} of {name}";
+        var asked = $"requires the {missing.Dependency.What} of {name}";
         if (missing.Service is null)
-            return new($"{asked}, there is no such service", "create it, or name another");
+            return new($"{asked}, but no such service exists", "create the service, or specify another one");
         return missing.On(candidate).Count == 0
-            ? new($"{asked}, no task of it is there", $"run {name} there too: swarmnet explain service {name}")
-            : new($"{asked}, each task of it there has its {missing.MostSharers} already, and more are to come",
-                $"see what these wait for: swarmnet explain service {name}");
+            ? new($"{asked}, which has no task on the node",
+                $"run {name} on the node too: swarmnet explain service {name}")
+            : new($"{asked}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
+                    + $"service's tasks; more tasks of {name} are pending",
+                $"see why those tasks are pending: swarmnet explain service {name}");
     }
 
     public static RefusalDetail Affinities(SpecialNodes group, Candidate candidate)
     {
         if (group.UnmetAffinity(candidate) is not { } unmet)
-            return new("an affinity is no expression", "write the affinity otherwise");
+            return new("an affinity is not a valid expression", "correct the affinity");
         var place = unmet.Topology is { } topology
-            ? $"in its {topology.Key} ({topology.ValueOf(candidate.Node) ?? "it has none"})"
-            : "there";
+            ? $"in the node's {topology.Key} ({topology.ValueOf(candidate.Node) ?? "not set"})"
+            : "on the node";
         return unmet.IsNegative
-            ? new($"asked {unmet.Text}, one is {place}", "move what is there, or drop the affinity")
-            : new($"asked {unmet.Text}, none is {place}", "run what it names there, or drop the affinity");
+            ? new($"requires {unmet.Text}, found a conflict {place}",
+                "move the conflicting task or image, or remove the affinity")
+            : new($"requires {unmet.Text}, found no match {place}",
+                "place a matching task or image there, or remove the affinity");
     }
 
     public static RefusalDetail Platform(SpecialNodes group, Candidate candidate)
     {
         var has = candidate.Node.Description.Platform;
         var asked = string.Join(" or ", group.Request.Platforms.Select(wanted => $"{wanted.Os}/{wanted.Architecture}"));
-        return new($"asked {asked}, it is {has.Os}/{has.Architecture}",
-            "an image for its platform, or another node");
+        return new($"requires {asked}, the node is {has.Os}/{has.Architecture}",
+            "use an image for the node's platform, or another node");
     }
 
     public static RefusalDetail Plugins(SpecialNodes group, Candidate candidate)
     {
         var has = candidate.Node.Description.Plugins;
         var missing = group.Request.Plugins.First(wanted => !NeededPlugins.IsThere(wanted, has));
-        return new($"asked {missing}, it has no such plugin", "install the plugin there");
+        return new($"requires plugin {missing}, which the node lacks", "install the plugin on the node");
     }
 
     public static RefusalDetail Ports(SpecialNodes group, Candidate candidate)
     {
-        var end = $"end who has it: swarmnet node ps {NameOf(candidate.Node)}";
+        var end = $"stop the conflicting task: swarmnet node ps {NameOf(candidate.Node)}";
         foreach (var port in group.Request.Ports)
             if (!candidate.Usage.IsFree(port))
-                return new($"asked port {port.Number}/{ProtocolOf(port.Protocol)}, it is taken",
+                return new($"requires port {port.Number}/{ProtocolOf(port.Protocol)}, which is in use",
                     $"publish another port, or {end}");
         var range = group.Request.PortRanges[0];
-        return new($"asked a port of {range.Published}-{range.PublishedEnd}/{ProtocolOf(range.Protocol)}, none is left",
+        return new(
+            $"requires a port in {range.Published}-{range.PublishedEnd}/{ProtocolOf(range.Protocol)}, all are in use",
             $"publish a larger range, or {end}");
     }
 
     public static RefusalDetail Replicas(SpecialNodes group, Candidate candidate) => new(
-        $"asked at most {group.Request.MaxReplicasPerNode} on a node, {group.TasksOn(candidate)} there",
-        "a higher --replicas-max-per-node, or another node");
+        $"the replica limit per node is {group.Request.MaxReplicasPerNode}, the node has {group.TasksOn(candidate)}",
+        "raise --replicas-max-per-node, or use another node");
 
     public static RefusalDetail Slots(Candidate candidate) => new(
-        $"it takes {candidate.Slots} tasks at most, {candidate.Usage.Tasks} there",
+        $"the node's task limit is {candidate.Slots}, the node has {candidate.Usage.Tasks}",
         $"swarmnet node update --label-add {LabelNames.Slots}={candidate.Usage.Tasks + 1} "
             + NameOf(candidate.Node));
 
@@ -145,8 +151,8 @@ internal static class RefusalDetails
                 $"swarmnet node update --label-add {label}={value} {NameOf(node)}",
             { Operator: ExpressionOperator.NoneOf or ExpressionOperator.Absent } when isLabel =>
                 $"swarmnet node update --label-rm {label} {NameOf(node)}",
-            _ when isLabel => $"another label {label} there, or another constraint",
-            _ => "another constraint, or another node",
+            _ when isLabel => $"change the node's label {label}, or change the constraint",
+            _ => "change the constraint, or use another node",
         };
     }
 

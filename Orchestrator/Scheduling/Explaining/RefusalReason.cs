@@ -8,8 +8,8 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
 
     private static readonly (WakeEvents Event, string Verb)[] OfNodes =
     [
-        (WakeEvents.NodeReady, "becomes ready"), (WakeEvents.Capacity, "gets more room"),
-        (WakeEvents.NodeLabels, "is labelled or described otherwise"),
+        (WakeEvents.NodeReady, "becomes ready"), (WakeEvents.Capacity, "gains capacity"),
+        (WakeEvents.NodeLabels, "changes its labels or attributes"),
         (WakeEvents.NodeContent, "gets an image or a plugin"),
         (WakeEvents.NodeNetworks, "is ready for networks"), (WakeEvents.Volumes, "gets the volume"),
     ];
@@ -28,10 +28,10 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
     public static RefusalReason Of(SpecialNodes group, IReadOnlyDictionary<NodeFilter, int> counts)
     {
         if (counts.Count == 0)
-            return new("no suitable node (the cluster has no nodes); tried again when a node joins", WakeEvents.All);
+            return new("no suitable node (the cluster has no nodes); retried when a node joins", WakeEvents.All);
         var reasons = MostFirst(counts).Select(count => count.Key.Explain(group, count.Value));
         var wakes = counts.Keys.Aggregate(WakeEvents.None, (all, filter) => all | filter.Wakes);
-        var again = wakes == WakeEvents.None ? "" : $"; tried again when {InWords(wakes)}";
+        var again = wakes == WakeEvents.None ? "" : $"; retried when {InWords(wakes)}";
         return new($"no suitable node ({string.Join("; ", reasons)}){again}", wakes);
     }
 
@@ -40,10 +40,11 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
     public static RefusalReason OnItsNode(SpecialNodes group, Candidate? node)
     {
         if (node is null)
-            return new("its node was removed", WakeEvents.NodeReady);
+            return new("the task's node was removed", WakeEvents.NodeReady);
         var filter = NodeFilters.All.FirstRefusal(group, node)!;
-        var again = filter.Wakes == WakeEvents.None ? "" : $"; tried again when {InWords(filter.Wakes)}";
-        return new($"node {node.Node.Description.Hostname} cannot take it ({filter.Detail(group, node).What}){again}",
+        var again = filter.Wakes == WakeEvents.None ? "" : $"; retried when {InWords(filter.Wakes)}";
+        return new(
+            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).What}){again}",
             filter.Wakes);
     }
 

@@ -17,8 +17,8 @@ internal static class ResourceShortage
     {
         Dimension[] beyond = [.. lacking.Where(each => each.Asked > each.Capacity)];
         if (beyond.Length > 0)
-            return $"reserve no more than it has: {Joined(beyond, each => each.Capacity)}";
-        var room = $"make room there for {Joined(lacking, each => each.Asked - each.Free)}";
+            return $"reserve no more than the node's capacity: {Joined(beyond, each => each.Capacity)}";
+        var room = $"free up {Joined(lacking, each => each.Asked - each.Free)} on the node";
         return lacking.Any(each => each.Free == 0)
             ? room
             : $"{room}, or reserve at most {Joined(lacking, each => each.Free)}";
@@ -38,7 +38,7 @@ internal static class ResourceShortage
     }
 
     private static string Describe(Dimension lacking) =>
-        $"asked {lacking.Name} {lacking.Text(lacking.Asked)}, free {lacking.Text(lacking.Free)} of "
+        $"requires {lacking.Name} {lacking.Text(lacking.Asked)}, free {lacking.Text(lacking.Free)} of "
         + lacking.Text(lacking.Capacity);
 
     private static string Joined(Dimension[] dimensions, Func<Dimension, long> amount) =>

@@ -14,8 +14,8 @@ public sealed class Constraint
     {
         _expression = expression;
         _attribute = NodeAttribute.Find(expression.Key) ?? throw new ExpressionException(
-            expression.Text, expression.KeyPosition, $"unknown key '{expression.Key}'; known are "
-                + $"{NodeAttribute.Known}, and for labels of engines also their bare names");
+            expression.Text, expression.KeyPosition, $"unknown key '{expression.Key}'; valid keys are "
+                + $"{NodeAttribute.Known} (the prefix of an engine label is optional)");
         _condition = new Condition(expression, MakePattern);
     }
 

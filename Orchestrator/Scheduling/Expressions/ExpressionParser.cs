@@ -48,7 +48,7 @@ internal sealed class ExpressionParser(string text)
         SkipSpace();
         return IsAtEnd
             ? new Expression(text, key, keyPosition, operation, values, isSoft)
-            : throw Wrong("nothing more is expected here");
+            : throw Wrong("unexpected text after the expression");
     }
 
     private string ReadKey()
@@ -76,7 +76,7 @@ internal sealed class ExpressionParser(string text)
                 return (operation, true);
             }
         }
-        throw Wrong($"expected an operator: {Operators}{(Follows("=") ? "; for equal write ==" : "")}");
+        throw Wrong($"expected an operator: {Operators}{(Follows("=") ? "; use == for equality" : "")}");
     }
 
     private ExpressionValue ReadValue(bool isSoft)
@@ -87,7 +87,7 @@ internal sealed class ExpressionParser(string text)
         if (value[0] != '/' && value.IndexOf('=') is >= 0 and var at)
             throw Wrong("more than one operator", _at + at);
         if (isSoft && value[0] == '~')
-            throw Wrong("a second ~");
+            throw Wrong("more than one ~");
         var position = _at + 1;
         _at = text.Length;
         return new ExpressionValue(value, position);
@@ -101,11 +101,11 @@ internal sealed class ExpressionParser(string text)
         do
         {
             if (values.Count == MaxValues)
-                throw Wrong($"a list has at most {MaxValues} values");
+                throw Wrong($"a list can have at most {MaxValues} values");
             values.Add(ReadItem());
         }
         while (TrySkip(","));
-        return TrySkip(")") ? values.ToImmutable() : throw Wrong("the list has no end: expected )");
+        return TrySkip(")") ? values.ToImmutable() : throw Wrong("unterminated list: expected )");
     }
 
     /// <summary>A regular expression ends where it can: at a slash in front of what ends an item.</summary>
@@ -119,7 +119,7 @@ internal sealed class ExpressionParser(string text)
         var value = text[begin.._at].TrimEnd();
         return value.Length > 0
             ? new ExpressionValue(value, begin + 1)
-            : throw Wrong("a list has no empty values", begin);
+            : throw Wrong("a list cannot contain empty values", begin);
     }
 
     private bool EndsWithSlash(int begin) => text.AsSpan(begin.._at).TrimEnd() is [_, .., '/'];

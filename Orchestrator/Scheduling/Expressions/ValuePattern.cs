@@ -59,7 +59,7 @@ internal abstract class ValuePattern
         catch (NotSupportedException)
         {
             throw new ExpressionException(expression.Text, value.Position,
-                "a regular expression here is small, and has no lookarounds, back references and atomic groups");
+                "the regular expression must be small and cannot use lookarounds, backreferences or atomic groups");
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
                 + other.Name + orReset, WakeEvents.All);
         var candidate = table.Find(id.Value);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
-            return new($"{volume}, which has joined again: to use the volume that it has now, run swarmnet volume "
+            return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
                 + $"reset --node {rejoined} {volume.Name}", WakeEvents.All);
         if (candidate is null)
             return new($"{volume}, which was removed from the cluster: restore the data on a node, then run swarmnet "

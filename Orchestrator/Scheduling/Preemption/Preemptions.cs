@@ -135,9 +135,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         var name = plan.Candidate.Node.Description.Hostname;
         return plan.Victims.Length switch
         {
-            0 => $"waits for tasks on node {name} to stop",
-            1 => $"waits for a task of lower priority on node {name} to stop",
-            var count => $"waits for {count} tasks of lower priority on node {name} to stop",
+            0 => $"waiting for tasks on node {name} to stop",
+            1 => $"waiting for a lower-priority task on node {name} to stop",
+            var count => $"waiting for {count} lower-priority tasks on node {name} to stop",
         };
     }
 }

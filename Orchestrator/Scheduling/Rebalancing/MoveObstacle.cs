@@ -15,17 +15,18 @@ internal static class MoveObstacle
             return new(service, "not a replicated service", Passes: false);
         var strategy = SchedulingRequest.Of(service, state).Strategy;
         if (strategy != SchedulingStrategy.Spread)
-            return new(service, $"its strategy is {strategy.ToString().ToLowerInvariant()}: only spread has a balance",
+            return new(service,
+                $"its strategy is {strategy.ToString().ToLowerInvariant()}; only spread can be rebalanced",
                 Passes: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
-            return new(service, "its tasks are where those are whose network or volumes they share", Passes: false);
+            return new(service, "its tasks follow the tasks whose network or volumes they share", Passes: false);
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
             return new(service, "its tasks stay with local volumes; allow them to move with --volume-failover",
                 Passes: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } who)
-            return new(service, $"{who} keep data on their nodes, which does not follow: name the service to "
-                + "move them all the same", Passes: false);
+            return new(service, $"{who} keep local data that would not move with them: name the service "
+                + "explicitly to move them anyway", Passes: false);
         return Unrest(state, service) is { } why ? new(service, why, Passes: true) : null;
     }
 
@@ -51,7 +52,7 @@ internal static class MoveObstacle
     {
         if (service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused
             or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
-            return "it is being updated";
+            return "an update is in progress";
         foreach (var task in state.TasksOf(service.Id).Values)
             if (Unrest(state, service, task) is { } why)
                 return why;
@@ -61,12 +62,12 @@ internal static class MoveObstacle
     private static string? Unrest(StateSnapshot state, Service service, ServiceTask task)
     {
         if (task.Desired > TaskState.Complete)
-            return task.Status.State.HoldsResources() && IsOnReadyNode(state, task) ? "tasks of it are stopping" : null;
+            return task.Status.State.HoldsResources() && IsOnReadyNode(state, task) ? "some tasks are stopping" : null;
         if (task.Eviction is not null)
-            return "tasks of it are being moved";
+            return "some tasks are being moved";
         if (task.Revision != service.TemplateRevision)
-            return "it is being updated";
-        return task.Status.State is TaskState.Running or TaskState.Complete ? null : "not all of its tasks run";
+            return "an update is in progress";
+        return task.Status.State is TaskState.Running or TaskState.Complete ? null : "not all tasks are running";
     }
 
     private static bool IsOnReadyNode(StateSnapshot state, ServiceTask task) =>

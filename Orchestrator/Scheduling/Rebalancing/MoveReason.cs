@@ -26,7 +26,7 @@ internal static class MoveReason
             return null;
         var wishes = group.Request.UnmetWishes(source.Node) - group.Request.UnmetWishes(target.Node);
         if (wishes != 0)
-            return wishes > 0 ? "the node meets more of what the service had better have" : null;
+            return wishes > 0 ? "the target node meets more of the service's soft constraints" : null;
         var (here, there) = (branches.Of(source), branches.Of(target));
         for (var level = branches.Parting(source, target); level < here.Length; level++)
             if (here[level] != there[level])
@@ -51,9 +51,9 @@ internal static class MoveReason
             || (request.MemoryBytes > 0 && memory - memoryThere <= ClearShare))
             return null;
         return request.NanoCpus > 0
-            ? $"{cpu / Percent:0}% of {Name(source)}'s CPUs are reserved, then "
+            ? $"{cpu / Percent:0}% of {Name(source)}'s CPUs are reserved; after the move, "
                 + $"{cpuThere / Percent:0}% of {Name(target)}'s"
-            : $"{memory / Percent:0}% of {Name(source)}'s memory is reserved, then "
+            : $"{memory / Percent:0}% of {Name(source)}'s memory is reserved; after the move, "
                 + $"{memoryThere / Percent:0}% of {Name(target)}'s";
     }
 
