@@ -209,7 +209,7 @@ public sealed partial class Agent : IDisposable
             _monitor.Suspect();
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "the session with the managers has not ended in time")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the session with the managers did not close in time")]
     private partial void LogSessionStays();
 
     [LoggerMessage(Level = LogLevel.Information, Message = "task {Task}: {Call} failed: {Error}")]

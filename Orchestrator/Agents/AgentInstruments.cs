@@ -9,7 +9,7 @@ namespace Orchestrator.Agents;
 internal static class AgentInstruments
 {
     public static readonly Counter<long> FailedCalls = Instruments.Count(
-        "swarmnet_agent_failed_calls_total", "Calls of the runtime that it refused or did not answer");
+        "swarmnet_agent_failed_calls_total", "Runtime calls that were rejected or got no response");
 
     /// <summary>The name and words that Docker's engine has for it.</summary>
     private static readonly Histogram<double> Actions = Instruments.Seconds(

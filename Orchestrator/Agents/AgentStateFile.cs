@@ -77,10 +77,10 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
     }
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "{Path} cannot be read and is ignored: the managers will send what this node should run")]
+        Message = "cannot read {Path}, ignoring it: the managers will send this node's assignments")]
     private partial void LogUnreadable(string path, Exception e);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Path} cannot be written; tasks go on, and it is tried again")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot write {Path}, retrying; tasks keep running")]
     private partial void LogNotSaved(string path, Exception e);
 }
 

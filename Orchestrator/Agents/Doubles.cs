@@ -71,10 +71,10 @@ internal sealed partial class Doubles(AgentContext agent)
     }
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "container {Container} has the labels of task {Task} and is not its own: it is stopped")]
+        Message = "stopping container {Container}: it has the labels of task {Task} but does not belong to that task")]
     private partial void LogStops(string container, string task);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "container {Container} is not stopped yet: {Error}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot stop container {Container} yet: {Error}")]
     private partial void LogNotStopped(string container, string error);
 }
 

@@ -22,7 +22,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     private bool _hasAsked;
     private long? _unavailableSince;
     private NodeDescription _current = WithHost(
-        new NodeDescription { Runtime = agent.Runtime.Kind, RuntimeError = "the runtime has not answered yet" },
+        new NodeDescription { Runtime = agent.Runtime.Kind, RuntimeError = "the runtime has not responded yet" },
         agent);
 
     public NodeDescription Current => Volatile.Read(ref _current);
@@ -119,10 +119,10 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     private static NodeResources WithGeneric(NodeResources told, AgentOptions options) =>
         told with { Generic = [.. told.Generic.Union(options.GenericResources)] };
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime starts no tasks now: {Error}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]
     private partial void LogLost(string error);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "the runtime answers, version {Version}")]
+    [LoggerMessage(Level = LogLevel.Information, Message = "the runtime is available, version {Version}")]
     private partial void LogAnswers(string version);
 }
 

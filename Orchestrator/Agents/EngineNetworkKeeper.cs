@@ -55,6 +55,7 @@ internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetwo
         ForeignDriver = network.ForeignDriver, ConfigFrom = network.ConfigFrom, Options = network.Options,
     };
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "the runtime does not take the cluster's networks yet: {Error}")]
+    [LoggerMessage(Level = LogLevel.Debug,
+        Message = "cannot create the cluster's networks in the runtime yet: {Error}")]
     private partial void LogNotTold(string error);
 }

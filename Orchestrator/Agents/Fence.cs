@@ -15,7 +15,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     private static readonly string Reason =
-        $"stopped by its node: no manager was reached for {Exclusiveness.Lease.TotalSeconds:0} s";
+        $"stopped by its node: no manager was reachable for {Exclusiveness.Lease.TotalSeconds:0} s";
 
     private readonly ConcurrentDictionary<TaskId, Assignment> _held = new();
     private readonly Signal _changed = new(agent.Clock);
@@ -85,6 +85,6 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         && ServiceOptions.Exclusive.Read(wanted.ServiceLabels);
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "exclusive task {Task} is stopped: no leading manager has answered, and another node may get it")]
+        Message = "stopping exclusive task {Task}: no leader has responded, and another node may take over the task")]
     private partial void LogFenced(string task);
 }

@@ -125,6 +125,6 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "{Path} cannot be written: {Error}")]
+    [LoggerMessage(Level = LogLevel.Debug, Message = "cannot write {Path}: {Error}")]
     private partial void LogNotSaved(string path, string error);
 }

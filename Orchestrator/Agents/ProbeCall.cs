@@ -51,8 +51,8 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         return end.ExitCode switch
         {
             0 => ProbeAnswer.Yes,
-            null => ProbeAnswer.No($"its command has not ended in {Words(limit)}{words}"),
-            { } code => ProbeAnswer.No($"its command ended with {code}{words}"),
+            null => ProbeAnswer.No($"the probe command timed out after {Words(limit)}{words}"),
+            { } code => ProbeAnswer.No($"the probe command exited with code {code}{words}"),
         };
     }
 
@@ -73,7 +73,7 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return ProbeAnswer.No($"{what}: no answer in {Words(limit)}");
+            return ProbeAnswer.No($"{what}: no response within {Words(limit)}");
         }
         catch (HttpRequestException e) when (e.InnerException is NetworkException closed)
         {

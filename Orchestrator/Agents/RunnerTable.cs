@@ -177,10 +177,10 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     }
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "task {Task} has ended and is still on its networks, another try follows: {Error}")]
+        Message = "task {Task} has ended but is still attached to its networks, retrying: {Error}")]
     private partial void LogNotReleased(string task, string error);
 
     [LoggerMessage(Level = LogLevel.Error,
-        Message = "task {Task}: a defect of swarmnet stopped its work; it is taken up again")]
+        Message = "task {Task}: an internal error in swarmnet interrupted its processing, resuming")]
     private partial void LogDefect(string task, Exception e);
 }

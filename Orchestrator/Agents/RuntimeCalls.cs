@@ -114,7 +114,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                     ? await Interruptions.CheckAsync(agent, task, LocalPorts.AddTo(found, task), ct)
                     : null;
             default:
-                throw new UnreachableException($"no such call: {call}");
+                throw new UnreachableException($"unknown call: {call}");
         }
     }
 

@@ -14,7 +14,7 @@ internal static class TaskEnd
 
     /// <summary>Why a running task is to be replaced.</summary>
     public static string IllnessOf(TaskRecord task) =>
-        task.Lifeless.Length > 0 ? $"not alive: {task.Lifeless}" : UnhealthyContainer;
+        task.Lifeless.Length > 0 ? $"liveness probe failed: {task.Lifeless}" : UnhealthyContainer;
 
     /// <param name="container">null when there never was one</param>
     public static TaskStatus OnRequest(ContainerObservation? container, DateTimeOffset now) =>

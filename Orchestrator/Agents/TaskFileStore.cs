@@ -49,7 +49,7 @@ internal sealed class TaskFileStore(string root)
         if (!container.NamesFiles)
             return null;
         if (!IsAvailable)
-            throw Refused("this host has no file system in memory for secrets and configs: mount a tmpfs at /run");
+            throw Refused("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
         var folder = new TaskFolder(FolderOf(task.TaskId), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.Probed();
@@ -77,7 +77,7 @@ internal sealed class TaskFileStore(string root)
     public void Require(TaskId task, ContainerSpec container)
     {
         if (container.NamesFiles && !Directory.Exists(FolderOf(task)))
-            throw Refused("its secrets and configs are gone, as the host has restarted since the task was prepared");
+            throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
     /// <summary>The task has ended.</summary>
@@ -122,7 +122,7 @@ internal sealed class TaskFileStore(string root)
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 TaskFolder.Delete(unfinished.Path);
-                throw Refused($"cannot write its secrets and configs: {e.Message}", e);
+                throw Refused($"cannot write the task's secrets and configs: {e.Message}", e);
             }
     }
 
@@ -131,7 +131,7 @@ internal sealed class TaskFileStore(string root)
     {
         Directory.CreateDirectory(root);
         if (new DirectoryInfo(root).LinkTarget is not null)
-            throw new IOException($"{root} is a link: remove it");
+            throw new IOException($"{root} is a symbolic link: remove it");
         TaskFolder.Give(root, 0, 0, Passage);
     }
 

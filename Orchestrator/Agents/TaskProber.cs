@@ -80,7 +80,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
             {
                 // It may wait for ever, and somebody has to know; what was ready, or is alive, stays so.
                 if (kind == ServiceOptions.Readiness && !course.HasSucceeded && ++unasked == probe.Times.Retries)
-                    found(new ProbeFinding(kind, $"it could not be asked: {answer.Why}"));
+                    found(new ProbeFinding(kind, $"the probe could not be run: {answer.Why}"));
                 continue;
             }
             var before = course.Health;

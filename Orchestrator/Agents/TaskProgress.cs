@@ -83,7 +83,7 @@ public static class TaskProgress
             Step.Start => new TaskAndContainer(task with { Started = true }, ContainerFinding.Unknown),
             Step.Stop => new TaskAndContainer(task with { Stopped = true }, ContainerFinding.Unknown),
             Step.Remove => new TaskAndContainer(task, ContainerFinding.Absent),
-            _ => throw new UnreachableException($"no such call: {call}"),
+            _ => throw new UnreachableException($"unknown call: {call}"),
         };
     }
 

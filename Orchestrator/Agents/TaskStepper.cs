@@ -186,9 +186,9 @@ public static class TaskStepper
             State = state,
             Timestamp = state == known.State ? known.Timestamp : now,
             Message = state == TaskState.Running ? "started"
-                : isAwaited ? "waiting until it is ready"
+                : isAwaited ? "waiting for the readiness probe"
                 : question is null ? "waiting for the health check"
-                : "waiting until it listens on port "
+                : "waiting for the task to listen on port "
                     + string.Join(question.OneIsEnough ? " or " : ", ", question.Ports),
             Container = new ContainerStatus
             {

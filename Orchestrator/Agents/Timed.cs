@@ -22,11 +22,11 @@ internal static class Timed
         {
             var seconds = limit.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
             throw new RuntimeException(
-                RuntimeFailure.Unavailable, $"the runtime has not answered in {seconds} s", e);
+                RuntimeFailure.Unavailable, $"the runtime did not respond within {seconds} s", e);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or TimeoutException)
         {
-            throw new RuntimeException(RuntimeFailure.Unavailable, $"the runtime does not answer: {e.Message}", e);
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"the runtime is not responding: {e.Message}", e);
         }
     }
 }

@@ -103,7 +103,7 @@ internal sealed partial class Worker : IDisposable
     /// <returns>false when nobody sends them any</returns>
     public bool LeaveRotation()
     {
-        _outbox.ErrorOfAll = "its node leaves the cluster";
+        _outbox.ErrorOfAll = "its node is leaving the cluster";
         var serving = _runners.Records().Where(LocalPorts.MayServe).ToArray();
         foreach (var task in serving)
             _outbox.Put(task.TaskId, task.Status);
@@ -240,23 +240,23 @@ internal sealed partial class Worker : IDisposable
     }
 
     [LoggerMessage(Level = LogLevel.Information,
-        Message = "took up {Tasks} tasks of an earlier run; the runtime has {Containers} containers of this cluster")]
+        Message = "resumed {Tasks} tasks from an earlier run; the runtime has {Containers} containers of this cluster")]
     private partial void LogRestored(int tasks, int containers);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime does not list its containers yet")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot list the runtime's containers yet")]
     private partial void LogNoList(Exception e);
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "task {Task} is still here: next is {Step}, after {Failures} tries that failed")]
+        Message = "task {Task} is still on this node after {Failures} failed attempts; the next step is {Step}")]
     private partial void LogRemaining(string task, Step step, int failures);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "the runtime's events have stopped; they are asked for again")]
+    [LoggerMessage(Level = LogLevel.Error, Message = "the runtime's event stream has stopped, reconnecting")]
     private partial void LogWatchFailed(Exception e);
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "the runtime does not list its containers: {Error}")]
+    [LoggerMessage(Level = LogLevel.Debug, Message = "cannot list the runtime's containers: {Error}")]
     private partial void LogSweepFailed(string error);
 
     [LoggerMessage(Level = LogLevel.Information,
-        Message = "container {Container} of task {Task} is not assigned to this node: it is removed")]
+        Message = "removing container {Container} of task {Task}: it is not assigned to this node")]
     private partial void LogLeftover(string container, string task);
 }

@@ -34,7 +34,7 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
     /// <summary>For texts that were checked before they were stored.</summary>
     public static AddressBlock Parse(string text) => TryParse(text, out var block, out _)
         ? block
-        : throw new FormatException($"'{text}' is no subnet");
+        : throw new FormatException($"'{text}' is not a valid subnet");
 
     /// <summary>The block of this size that the address is in.</summary>
     public static AddressBlock Of(UInt128 address, int prefix, bool isIpv6) =>
@@ -58,7 +58,7 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
     /// <summary>For texts that were checked before they were stored.</summary>
     public static UInt128 ParseAddress(string text) => TryParseAddress(text, out var address, out _)
         ? address
-        : throw new FormatException($"'{text}' is no address");
+        : throw new FormatException($"'{text}' is not a valid address");
 
     public static string TextOf(UInt128 address, bool isIpv6)
     {

@@ -21,7 +21,7 @@ public sealed record IngressNetwork(SwarmNetwork Network, Cluster Cluster)
         };
         IEnumerable<Node> nodes = founder is null ? state.Nodes.Values : [founder];
         var isMade = Subnets.TryAllocate(state, cluster, nodes, wanted, out var network, out var problem);
-        Invariant.Require(isMade, $"pools that were checked have room for the first network, but {problem}");
+        Invariant.Require(isMade, $"validated pools have space for the first network, but {problem}");
         return new IngressNetwork(network!, cluster with { LastNetwork = network!.Number });
     }
 }

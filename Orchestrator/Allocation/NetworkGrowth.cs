@@ -30,9 +30,9 @@ public static class NetworkGrowth
 
     /// <summary>For the user of a network that has no address left.</summary>
     public static string RemedyFor(StateSnapshot state, SwarmNetwork network) =>
-        !IsAutomatic(network) ? "use a network with a larger --subnet, or one without, which grows"
+        !IsAutomatic(network) ? "use a network with a larger --subnet, or one without --subnet, which grows"
         : !IsSupported(state) ? "upgrade swarmnet on every node, so that the network can grow"
-        : "remove unused networks (swarmnet network prune): the network grows while the address pools have room";
+        : "remove unused networks (swarmnet network prune): the network grows while the address pools have space";
 
     /// <summary>The number of IPv4 addresses that services, tasks and containers have on the network.</summary>
     public static int UsedOn(StateSnapshot state, SwarmNetwork network)

@@ -38,7 +38,7 @@ internal static class PublishedPorts
             var number = port.Published;
             if (number == 0 && (number = NumberFor(state, wanted.Id, port, kept, taken)) == 0)
             {
-                problem = $"all ports from {FirstChosen} to {LastChosen} are in use: publish a number of your own";
+                problem = $"all ports from {FirstChosen} to {LastChosen} are in use: specify the published port";
                 return false;
             }
             ports = ports.Add(port with { Published = number });
@@ -103,7 +103,7 @@ internal static class PublishedPorts
     /// <summary>Taken from the nodes, these would cut them off from each other.</summary>
     private static string? OwnUse(StateSnapshot state, PortConfig port) => port.Protocol switch
     {
-        PortProtocol.Udp when port.Published == state.Cluster?.Spec.DataPort => "for the traffic between nodes",
+        PortProtocol.Udp when port.Published == state.Cluster?.Spec.DataPort => "for traffic between nodes",
         PortProtocol.Tcp when state.Nodes.Values.Any(node =>
             node.ManagerAddress.EndsWith($":{port.Published}", StringComparison.Ordinal)) => "by the managers",
         _ => null,

@@ -44,8 +44,8 @@ public static class ServiceClaims
         foreach (var attachment in spec.Template.Networks)
         {
             if (attachment.Network is NodeNetworks.Host or NodeNetworks.None && publishes)
-                return $"a task with the network {attachment.Network} has no port that could be published on every "
-                    + "node: name another network, or publish nothing";
+                return $"a task on the network {attachment.Network} cannot publish ports through the routing "
+                    + "mesh: use another network, or do not publish ports";
             if (NodeNetworks.Has(attachment.Network))
                 continue;
             if (state.Network(new NetworkId(attachment.Network)) is not { } network)
@@ -86,7 +86,8 @@ public static class ServiceClaims
             if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "
-                    + $"what does not need it, use --endpoint-mode dnsrr, or {NetworkGrowth.RemedyFor(state, network)}";
+                    + "workloads that do not need the network, use --endpoint-mode dnsrr, or "
+                    + NetworkGrowth.RemedyFor(state, network);
                 return false;
             }
             addresses = addresses.Add(address);

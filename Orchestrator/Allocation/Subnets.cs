@@ -16,13 +16,13 @@ public static class Subnets
     /// <summary>Addresses that mean something else everywhere, or on our nodes.</summary>
     private static readonly (AddressBlock Block, string Use)[] Reserved =
     [
-        (AddressBlock.Parse("0.0.0.0/8"), "no address at all"),
-        (AddressBlock.Parse("127.0.0.0/8"), "each host itself"),
-        (AddressBlock.Parse("169.254.0.0/16"), "the way between the nodes"),
+        (AddressBlock.Parse("0.0.0.0/8"), "unspecified addresses"),
+        (AddressBlock.Parse("127.0.0.0/8"), "loopback"),
+        (AddressBlock.Parse("169.254.0.0/16"), "routing between nodes"),
         (AddressBlock.Parse("224.0.0.0/3"), "multicast and broadcast"),
-        (AddressBlock.Parse("::/8"), "each host itself"),
-        (AddressBlock.Parse("fd77::/64"), "the way between the nodes"),
-        (AddressBlock.Parse("fe80::/10"), "the way between neighbours"),
+        (AddressBlock.Parse("::/8"), "loopback"),
+        (AddressBlock.Parse("fd77::/64"), "routing between nodes"),
+        (AddressBlock.Parse("fe80::/10"), "link-local addresses"),
         (AddressBlock.Parse("ff00::/8"), "multicast"),
     ];
 
@@ -34,7 +34,7 @@ public static class Subnets
         StateSnapshot state, SwarmNetwork wanted, [NotNullWhen(true)] out SwarmNetwork? network,
         [NotNullWhen(false)] out string? problem)
     {
-        Invariant.Require(state.Cluster is not null, "networks are of a cluster");
+        Invariant.Require(state.Cluster is not null, "networks belong to a cluster");
         return TryAllocate(state, state.Cluster, state.Nodes.Values, wanted, out network, out problem);
     }
 
@@ -47,16 +47,16 @@ public static class Subnets
     public static string? ProblemOfPools(ImmutableArray<string> pools, int size)
     {
         if (size is < 1 or > 32 - FewestBits)
-            return $"invalid default address pool mask length {size}: need 1 to {32 - FewestBits}";
+            return $"invalid default address pool mask length {size}: expected 1 to {32 - FewestBits}";
         var before = new List<AddressBlock>();
         foreach (var text in pools)
         {
             if (ProblemOfBlock("default address pool", text, out var pool) is { } problem)
                 return problem;
             if (pool.IsIpv6)
-                return $"invalid default address pool {text}: need an IPv4 block";
+                return $"invalid default address pool {text}: expected an IPv4 block";
             if (pool.Prefix > size)
-                return $"invalid default address pool {text}: it is smaller than one subnet of it, /{size}";
+                return $"invalid default address pool {text}: it is smaller than a single /{size} subnet";
             if (before.Find(pool.Overlaps) is { Prefix: > 0 } other)
                 return $"invalid default address pool {text}: it overlaps {other}";
             before.Add(pool);
@@ -82,8 +82,8 @@ public static class Subnets
         {
             problem = "could not find an available, non-overlapping IPv4 subnet: all of "
                 + $"{string.Join(", ", FreeSubnets.PoolsOf(cluster.Spec))} are in use, /{cluster.Spec.SubnetSize} "
-                + "each; remove networks that nobody needs (swarmnet network prune), or "
-                + "choose one outside with --subnet";
+                + "each; remove unused networks (swarmnet network prune), or "
+                + "choose a subnet outside the pools with --subnet";
             return false;
         }
         network = numbered with { Subnet = pool.Subnet.ToString(), Gateway = pool.Subnet.TextOf(pool.Gateway) };
@@ -106,17 +106,17 @@ public static class Subnets
             if (pool is { Subnet: "", Range: "", Gateway: "", Reserved.IsEmpty: true })
                 continue;
             if (pool.Subnet.Length == 0)
-                return $"invalid {WhatIsIn(pool)}: it needs a subnet that it is in (--subnet)";
+                return $"invalid {WhatIsIn(pool)}: it requires a subnet that contains it (--subnet)";
             var gateway = (UInt128)0;
             if ((ProblemOfBlock("subnet", pool.Subnet, out var subnet) ?? ProblemOfRange(pool, subnet)
                 ?? ProblemOfGateway(pool, subnet, out gateway) ?? ProblemOfReserved(pool, subnet, gateway))
                 is { } problem)
                 return problem;
             if (subnet.IsIpv6 && !spec.Ipv6)
-                return $"invalid subnet {pool.Subnet}: the network has no IPv6 (--ipv6)";
+                return $"invalid subnet {pool.Subnet}: IPv6 is not enabled on the network (--ipv6)";
             if (asked.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
-                return $"invalid subnet {pool.Subnet}: a network has one {subnet.Family} subnet, and {other.Subnet} is "
-                    + "named already";
+                return $"invalid subnet {pool.Subnet}: a network can have only one {subnet.Family} subnet, and "
+                    + $"{other.Subnet} is already specified";
             if (Overlapping(state, subnet).FirstOrDefault() is { } overlap)
                 return $"invalid subnet {pool.Subnet}: it overlaps {overlap}";
             asked.Add(new AskedSubnet(subnet, gateway));
@@ -135,15 +135,15 @@ public static class Subnets
     private static string? ProblemOfBlock(string what, string text, out AddressBlock block)
     {
         if (!AddressBlock.TryParse(text, out block, out var hasMore))
-            return $"invalid {what} {text}: invalid CIDR block notation, need one as 10.1.0.0/24";
+            return $"invalid {what} {text}: invalid CIDR block notation, expected a block such as 10.1.0.0/24";
         if (hasMore)
             return $"invalid {what} {text}: it should be {block}";
         var smallest = (block.IsIpv6 ? 128 : 32) - FewestBits;
         if (block.Prefix > smallest)
-            return $"invalid {what} {text}: it is too small, need /{smallest} or larger";
+            return $"invalid {what} {text}: it is too small, expected /{smallest} or larger";
         foreach (var (reserved, use) in Reserved)
             if (reserved.Overlaps(block))
-                return $"invalid {what} {text}: it overlaps {reserved}, which stands for {use}";
+                return $"invalid {what} {text}: it overlaps {reserved}, which is reserved for {use}";
         return null;
     }
 
@@ -152,7 +152,7 @@ public static class Subnets
         if (pool.Range.Length == 0)
             return null;
         if (!AddressBlock.TryParse(pool.Range, out var range, out var hasMore))
-            return $"invalid ip-range {pool.Range}: invalid CIDR block notation, need one as 10.1.0.0/25";
+            return $"invalid ip-range {pool.Range}: invalid CIDR block notation, expected a block such as 10.1.0.0/25";
         if (range.IsIpv6 != subnet.IsIpv6)
             return $"invalid ip-range {pool.Range}: parent subnet is an {subnet.Family} block";
         if (range.Prefix < subnet.Prefix)
@@ -172,7 +172,7 @@ public static class Subnets
             if (ProblemOfAddress(pool.Gateway, subnet, out gateway) is { } problem)
                 return $"invalid gateway {pool.Gateway}: {problem}";
             if (gateway == subnet.First || gateway == subnet.Last)
-                return $"invalid gateway {pool.Gateway}: the first and the last address of {subnet} are nobody's";
+                return $"invalid gateway {pool.Gateway}: the first and last addresses of {subnet} are reserved";
         }
         return null;
     }
@@ -185,7 +185,7 @@ public static class Subnets
             if (ProblemOfAddress(text, subnet, out var address) is { } problem)
                 return $"invalid auxiliary address {name}={text}: {problem}";
             if (address == gateway)
-                return $"invalid auxiliary address {name}={text}: it is the gateway's; choose another with --gateway";
+                return $"invalid auxiliary address {name}={text}: the gateway uses it; set another with --gateway";
             withheld.Add(address);
         }
         var range = pool.Range.Length > 0 ? AddressBlock.Parse(pool.Range) : subnet;

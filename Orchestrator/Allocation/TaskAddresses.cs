@@ -40,7 +40,7 @@ public sealed class TaskAddresses
     /// <summary>The next free address; nobody else gets it in this run.</summary>
     public NetworkAddress Take(SwarmNetwork network)
     {
-        Invariant.Require(HasFree(network), "who takes an address has seen that one is free");
+        Invariant.Require(HasFree(network), "the caller has checked that an address is free");
         var rows = RowsOf(network);
         return new NetworkAddress
         {

@@ -28,7 +28,7 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
         }
         catch (TimeoutException)
         {
-            return facts with { Error = $"the disk did not answer within {Limit.TotalSeconds:0} s" };
+            return facts with { Error = $"the disk did not respond within {Limit.TotalSeconds:0} s" };
         }
     }
 

@@ -25,7 +25,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     public void RequireJoinToken(string token)
     {
         if (!_joins.TryTake())
-            throw Refused(StatusCodes.Status429TooManyRequests, "too many hosts join at once: try again in a second");
+            throw Refused(
+                StatusCodes.Status429TooManyRequests, "too many hosts are joining at once: try again in a second");
         var cluster = Cluster();
         using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
         RoleOf(token, cluster, ca);
@@ -82,7 +83,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     public void RequireManager(PeerIdentity peer)
     {
         if (!peer.IsManager || RoleOf(peer.NodeId) != NodeRole.Manager)
-            throw Refused(StatusCodes.Status403Forbidden, "only managers of this cluster may do this");
+            throw Refused(StatusCodes.Status403Forbidden, "this operation is restricted to managers of this cluster");
     }
 
     /// <summary>The node goes on purpose: it is down at once. Its row stays until someone removes it.</summary>
@@ -107,13 +108,14 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             if (state.Node(id) is not { } node)
                 return;
             if (node.IsReady || state.TasksOn(id).Count > 0)
-                throw Refused(StatusCodes.Status409Conflict, $"node {id} is in use: leave, and remove it then");
+                throw Refused(
+                    StatusCodes.Status409Conflict, $"node {id} is in use: leave the cluster, then remove the node");
             if (!(await context.Proposer.ProposeAsync(Removal(node), ct)).Accepted)
                 continue;
             LogWithdrawn(logger, id);
             return;
         }
-        throw Refused(StatusCodes.Status503ServiceUnavailable, $"node {id} keeps being changed by others: try again");
+        throw Refused(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
     }
 
     private Transaction Removal(Node node) =>
@@ -122,7 +124,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     public static RefusedException Malformed(string message) => new(StatusCodes.Status400BadRequest, message);
 
     public static RefusedException Removed(NodeId id) =>
-        new(StatusCodes.Status403Forbidden, $"node {id} was removed from the cluster: leave, and join again");
+        new(StatusCodes.Status403Forbidden, $"node {id} was removed from the cluster: leave, then join again");
 
     private static RefusedException Refused(int status, string message) => new(status, message);
 
@@ -141,8 +143,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private async Task ConfirmAsync(CancellationToken ct)
     {
         if (!await context.Proposer.TryReadBarrierAsync(ConfirmLimit, context.Time, ct))
-            throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers have not confirmed within "
-                + $"{ConfirmLimit.TotalSeconds:0} s what role the node has: try again");
+            throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
+                + $"within {ConfirmLimit.TotalSeconds:0} s: try again");
     }
 
     private NodeRole? RoleOf(NodeId id) =>
@@ -156,11 +158,11 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         {
             throw Refused(
                 StatusCodes.Status403Forbidden,
-                "the join token is of another cluster: get it on a manager of this one");
+                "the join token belongs to another cluster: get the token from a manager of this cluster");
         }
         return token.RoleIn(cluster) ?? throw Refused(
             StatusCodes.Status403Forbidden,
-            "the join token is not valid, it may have been rotated: `swarmnet join-token worker` (or manager) on a "
+            "the join token is not valid and may have been rotated: `swarmnet join-token worker` (or manager) on a "
             + "manager shows the current one");
     }
 
@@ -186,10 +188,10 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     [LoggerMessage(LogLevel.Information, "Node {Node} has joined as {Role}, hostname {Hostname}")]
     private static partial void LogJoined(ILogger logger, NodeId node, NodeRole role, string hostname);
 
-    [LoggerMessage(LogLevel.Information, "Node {Node} has a new certificate as {Role}")]
+    [LoggerMessage(LogLevel.Information, "Node {Node} has a new {Role} certificate")]
     private static partial void LogRenewed(ILogger logger, NodeId node, NodeRole role);
 
-    [LoggerMessage(LogLevel.Information, "Node {Node} is forgotten: its host could not join after all")]
+    [LoggerMessage(LogLevel.Information, "Node {Node} was removed: its host failed to complete the join")]
     private static partial void LogWithdrawn(ILogger logger, NodeId node);
 
     [LoggerMessage(LogLevel.Information, "Node {Node} has left")]

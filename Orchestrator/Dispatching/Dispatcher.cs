@@ -69,7 +69,7 @@ public sealed class Dispatcher
         finally
         {
             // First: each agent that hears of it at once has a session with the next leader that much earlier.
-            _shared.Sessions.Stop("this manager does not lead any more");
+            _shared.Sessions.Stop("this manager is no longer the leader");
             await life.CancelAsync();
             await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -110,7 +110,7 @@ public sealed class Dispatcher
     internal async Task LeaveAsync(NodeId node, CancellationToken ct)
     {
         if (_shared.Sessions.Find(node) is { } session)
-            _shared.Sessions.Remove(session, "the node leaves");
+            _shared.Sessions.Remove(session, "the node is leaving");
         await Admission.LeaveAsync(node, ct);
     }
 

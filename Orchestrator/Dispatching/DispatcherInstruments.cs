@@ -12,10 +12,10 @@ internal static class DispatcherInstruments
         "swarmnet_dispatcher_sessions", "Nodes that have a session with this leader");
 
     public static readonly UpDownCounter<long> WaitingReports = Instruments.Present(
-        "swarmnet_dispatcher_waiting_reports", "Reports of nodes that are not written yet");
+        "swarmnet_dispatcher_waiting_reports", "Node status reports waiting to be written");
 
     private static readonly Counter<long> Statuses = Instruments.Count(
-        "swarmnet_dispatcher_statuses_total", "New states of tasks that were written for nodes");
+        "swarmnet_dispatcher_statuses_total", "Task status updates written on behalf of nodes");
 
     private static readonly Histogram<double> SchedulingDelay = Instruments.Seconds(
         "swarm_dispatcher_scheduling_delay_seconds",

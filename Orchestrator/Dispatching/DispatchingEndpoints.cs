@@ -124,7 +124,7 @@ public static class DispatchingEndpoints
         {
             // The reader has left, or the agent has: the same answer as for one who comes too late.
         }
-        throw new RefusedException(StatusCodes.Status404NotFound, "nobody reads this log (any more)");
+        throw new RefusedException(StatusCodes.Status404NotFound, "this log stream has no reader");
     }
 
     private static async Task ManagerLogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)

@@ -21,7 +21,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
     {
         var endpoint = request.Endpoint;
         if (endpoint.Length is 0 or > MaxEndpointLength || !endpoint.All(char.IsAsciiLetterOrDigit))
-            throw Refused(StatusCodes.Status400BadRequest, "the container's end of the network has no usable id");
+            throw Refused(StatusCodes.Status400BadRequest, "the container's network endpoint ID is not valid");
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var state = context.Store.Current;
@@ -31,11 +31,13 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
                 throw Refused(StatusCodes.Status409Conflict, "this network was removed");
             if (!network.Spec.Attachable)
                 throw Refused(
-                    StatusCodes.Status409Conflict, $"network {network.Spec.Name} is for tasks of services only");
+                    StatusCodes.Status409Conflict,
+                    $"network {network.Spec.Name} is not attachable: only service tasks can use it");
             if (state.Containers.GetValueOrDefault(endpoint) is { } known)
             {
                 if (known.NodeId != node || known.Address.Network != network.Id)
-                    throw Refused(StatusCodes.Status409Conflict, $"{endpoint} is another container's already");
+                    throw Refused(
+                        StatusCodes.Status409Conflict, $"endpoint {endpoint} already belongs to another container");
                 if (await TryNameAsync(state, known, request.Names, ct))
                     return Assigned(network, known.Address);
                 continue;
@@ -119,9 +121,9 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
     private static RefusedException Busy() =>
         Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
 
-    [LoggerMessage(LogLevel.Information, "{Count} containers of lost nodes have left their networks")]
+    [LoggerMessage(LogLevel.Information, "Detached {Count} containers of lost nodes from their networks")]
     private static partial void LogForgotten(ILogger logger, int count);
 
-    [LoggerMessage(LogLevel.Warning, "Containers of lost nodes still have their addresses: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "Cannot release the addresses of containers on lost nodes yet: {Why}")]
     private static partial void LogNotForgotten(ILogger logger, string why);
 }

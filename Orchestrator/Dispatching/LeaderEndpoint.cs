@@ -37,7 +37,7 @@ public static class LeaderEndpoint
         }
         if (notice is null)
             throw new RefusedException(
-                StatusCodes.Status503ServiceUnavailable, "this manager takes no part in the managers' group now");
+                StatusCodes.Status503ServiceUnavailable, "this manager is not currently a member of the Raft group");
         await ClusterCall.WriteAsync(context, RecordSerializer.Serialize(notice), context.RequestAborted);
     }
 
@@ -47,5 +47,5 @@ public static class LeaderEndpoint
             out var term)
             ? term
             : throw new RefusedException(
-                StatusCodes.Status400BadRequest, $"'{ClusterPaths.AfterTerm}' must be a term: a whole number");
+                StatusCodes.Status400BadRequest, $"'{ClusterPaths.AfterTerm}' must be a Raft term (an integer)");
 }

@@ -33,9 +33,9 @@ internal sealed class LeaderGate(Func<Dispatcher?> leading, Func<string> leaderA
         var leader = leaderAddress();
         return new RefusedException(
             StatusCodes.Status503ServiceUnavailable,
-            "this manager does not lead the cluster: " + (leader.Length > 0
-                ? $"the one at {leader} does"
-                : "try another one, or this one again in a moment"))
+            "this manager is not the leader: " + (leader.Length > 0
+                ? $"the leader is at {leader}"
+                : "try another manager, or retry in a moment"))
         {
             Leader = leader,
         };

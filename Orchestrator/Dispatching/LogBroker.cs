@@ -90,7 +90,7 @@ public sealed class LogBroker
         await timer.CancelAsync();
         life.ThrowIfCancellationRequested();
         if (pending.Opened.TrySetCanceled(CancellationToken.None))
-            return first == session.Closed ? Unavailable : "its node does not answer";
+            return first == session.Closed ? Unavailable : "its node is not responding";
         return await pending.Done.Task.WaitAsync(life) ? "" : NodeLog.Truncated;
     }
 

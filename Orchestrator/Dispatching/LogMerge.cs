@@ -62,7 +62,7 @@ internal static class LogMerge
 /// <param name="Lines">received, and not yet merged</param>
 internal sealed record NodeLog(NodeId Node, ImmutableArray<TaskId> Tasks, Channel<LogLine> Lines)
 {
-    public const string Truncated = "the log from its node has broken off";
+    public const string Truncated = "the log stream from its node was interrupted";
 
     /// <summary>Reads the agent's frames as fast as the merge takes them.</summary>
     /// <returns>false when the input ended without <see cref="LogEnd"/></returns>
@@ -77,7 +77,7 @@ internal sealed record NodeLog(NodeId Node, ImmutableArray<TaskId> Tasks, Channe
             if (message is not LogLine line)
                 continue;
             if (!requested.Contains(line.TaskId))
-                throw new InvalidDataException($"the agent sent a log line of task {line.TaskId} unasked");
+                throw new InvalidDataException($"the agent sent an unrequested log line of task {line.TaskId}");
             await Lines.Writer.WriteAsync(line, ct);
         }
         return isComplete;

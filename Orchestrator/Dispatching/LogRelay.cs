@@ -23,7 +23,7 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
     {
         if (tasks.Count == 0)
             yield break;
-        var missing = "no log: no manager leads the cluster now, try again in a moment";
+        var missing = "no logs: the cluster has no leader; try again in a moment";
         if (leaderAddress() is { Length: > 0 } leader)
         {
             using var call = new LogRelayCall(leader, _connector, time);
@@ -67,11 +67,11 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            Missing = $"no log: the manager at {leader} has not answered in {AnswerTimeout.TotalSeconds:0} s";
+            Missing = $"no logs: the manager at {leader} did not respond within {AnswerTimeout.TotalSeconds:0} s";
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is HttpRequestException or IOException)
         {
-            Missing = $"no log: {PeerException.In(e)?.Message ?? e.Message}";
+            Missing = $"no logs: {PeerException.In(e)?.Message ?? e.Message}";
         }
     }
 
@@ -84,13 +84,13 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         {
             var message = await FrameStream.ReadFrameAsync<LogMessage>(_lines, FrameLimits.Log, ct);
             if (message is null)
-                Missing = $"the log from the manager at {leader} has broken off";
+                Missing = $"the log stream from the manager at {leader} was interrupted";
             return message as LogLine;
         }
         catch (Exception e) when (!ct.IsCancellationRequested
             && e is HttpRequestException or IOException or InvalidDataException)
         {
-            Missing = $"the log from the manager at {leader} has broken off: {e.Message}";
+            Missing = $"the log stream from the manager at {leader} was interrupted: {e.Message}";
             return null;
         }
     }
@@ -113,6 +113,7 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         _response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
         return _response.IsSuccessStatusCode
             ? await _response.Content.ReadAsStreamAsync(ct)
-            : throw new IOException($"the manager at {leader} refuses: {await RefusalText.ReadAsync(_response, ct)}");
+            : throw new IOException(
+                $"the manager at {leader} refused the request: {await RefusalText.ReadAsync(_response, ct)}");
     }
 }

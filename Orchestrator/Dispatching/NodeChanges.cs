@@ -43,7 +43,7 @@ internal static class NodeChanges
     {
         if (!node.IsReady)
             return null;
-        var message = hasHungUp ? NodeStatus.WithoutDaemon : "no sign of life";
+        var message = hasHungUp ? NodeStatus.WithoutDaemon : "missed heartbeats";
         var status = node.Status with { State = NodeState.Unknown, Message = message, Since = now };
         return node with { Status = status, Meta = node.Meta.Touched(now) };
     }

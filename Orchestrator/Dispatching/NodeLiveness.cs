@@ -260,16 +260,17 @@ internal sealed partial class LivenessLoop(
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "Node {Node} gives no sign of life: it gets no new tasks")]
+    [LoggerMessage(LogLevel.Information, "Node {Node} has missed heartbeats: it gets no new tasks")]
     private static partial void LogSuspect(ILogger logger, NodeId node);
 
     [LoggerMessage(LogLevel.Warning, "Node {Node} is down: heartbeat failure")]
     private static partial void LogDown(ILogger logger, NodeId node);
 
-    [LoggerMessage(LogLevel.Warning, "Node {Node} is silent, which could not be written yet: {Why}")]
+    [LoggerMessage(LogLevel.Warning,
+        "Node {Node} has missed heartbeats, but its status could not be written yet: {Why}")]
     private static partial void LogNotWritten(ILogger logger, NodeId node, string why);
 
     [LoggerMessage(LogLevel.Information,
-        "This manager has stood still for {Seconds:0.0} s: nodes have time to be heard of again")]
+        "This manager stalled for {Seconds:0.0} s: extending the heartbeat timeouts of the nodes")]
     private static partial void LogStandstill(ILogger logger, double seconds);
 }

@@ -51,7 +51,7 @@ internal sealed class NodeSession(NodeId node, long since)
             return false;
         if (Outbound.Writer.TryWrite(message))
             return true;
-        Close($"the agent does not read: {QueueLimit} messages wait for it");
+        Close($"the agent is not reading: {QueueLimit} messages are queued for it");
         return false;
     }
 

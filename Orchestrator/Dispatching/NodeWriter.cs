@@ -29,7 +29,7 @@ internal sealed class NodeWriter(DispatchingContext context)
                 return true;
         }
         throw new ProposalException(
-            ProposalFailure.Overloaded, $"node {id} is changed by others faster than this change can be made");
+            ProposalFailure.Overloaded, $"node {id} is being modified concurrently too often to apply this change");
     }
 
     /// <summary>

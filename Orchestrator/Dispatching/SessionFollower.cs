@@ -84,7 +84,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"the agent did not say hello within {HelloTimeout.TotalSeconds:0} s");
+            throw new TimeoutException(
+                $"the agent did not send its hello message within {HelloTimeout.TotalSeconds:0} s");
         }
     }
 

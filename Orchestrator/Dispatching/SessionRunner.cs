@@ -13,7 +13,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Shorter than any silence that is held against a node.</summary>
     private static readonly TimeSpan SignPause = TimeSpan.FromMilliseconds(100);
 
-    private const string AllSaid = "everything is said";
+    private const string AllSaid = "all messages were sent";
 
     /// <param name="address">IP address the agent connects from</param>
     /// <returns>when the session is over: true when all was said, false when it was given up</returns>
@@ -23,9 +23,9 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         var follower = new SessionFollower(session, context, address);
         session.TrySend(follower.Settings);
         context.Sessions.Begin(session);
-        var receiving = EndOfAsync(ReceiveAsync(streams.Input, follower, life.Token), "the agent has closed it");
+        var receiving = EndOfAsync(ReceiveAsync(streams.Input, follower, life.Token), "closed by the agent");
         var sending = EndOfAsync(SendAsync(streams.Output, life.Token), AllSaid);
-        var following = EndOfAsync(follower.RunAsync(life.Token), "there is nothing more to say");
+        var following = EndOfAsync(follower.RunAsync(life.Token), "no more messages to send");
 
         // Following only queues its last word: sending ends after that.
         var why = await await Task.WhenAny(session.Closed, receiving, sending);
@@ -50,7 +50,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     follower.Greet(hello);
                     break;
                 case var _ when !follower.IsDescribed:
-                    throw new InvalidDataException("the first message of a session is not a hello");
+                    throw new InvalidDataException("the first message of the session is not a hello message");
                 case AgentDescription news:
                     follower.Describe(news.Description);
                     break;
@@ -101,7 +101,8 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
-                throw new TimeoutException($"the agent does not read: a message took {WriteTimeout.TotalSeconds:0} s");
+                throw new TimeoutException(
+                    $"the agent is not reading: sending a message timed out after {WriteTimeout.TotalSeconds:0} s");
             }
         }
     }
@@ -117,12 +118,12 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         catch (OperationCanceledException)
         {
             HangUp();
-            return "the connection is closed";
+            return "the connection was closed";
         }
         catch (IOException e)
         {
             HangUp();
-            return Failed($"the connection is lost: {e.Message}");
+            return Failed($"the connection was lost: {e.Message}");
         }
         catch (Exception e)
         {
@@ -140,6 +141,6 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     [LoggerMessage(LogLevel.Information, "The session of node {Node} has ended: {Why}")]
     private static partial void LogEnded(ILogger logger, NodeId node, string why);
 
-    [LoggerMessage(LogLevel.Warning, "The session of node {Node} is closed: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "The session of node {Node} was closed: {Why}")]
     private static partial void LogBroken(ILogger logger, Exception e, NodeId node, string why);
 }

@@ -180,10 +180,10 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
 
     private readonly record struct Reported(NodeSession Session, AgentStatusReport Report);
 
-    [LoggerMessage(LogLevel.Warning, "The status of {Tasks} tasks could not be written, trying again: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "The status of {Tasks} tasks could not be written, retrying: {Why}")]
     private static partial void LogRetry(ILogger logger, int tasks, string why);
 
-    [LoggerMessage(LogLevel.Error, "The reported status of task {Task} is too large to be written: it is dropped")]
+    [LoggerMessage(LogLevel.Error, "Dropped the reported status of task {Task}: it is too large to be written")]
     private static partial void LogTooLarge(ILogger logger, string task);
 }
 

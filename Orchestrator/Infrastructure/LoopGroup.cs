@@ -41,7 +41,7 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
             await Task.Yield();
             await loop(_stopping.Token);
             if (!_stopping.IsCancellationRequested)
-                throw new InvariantException($"the loop '{name}' ended although nobody stopped it");
+                throw new InvariantException($"the loop '{name}' exited unexpectedly");
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
@@ -59,12 +59,12 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "the loop '{Name}' ends with the log")]
+    [LoggerMessage(LogLevel.Information, "the loop '{Name}' stopped because the Raft log shut down")]
     private static partial void LogWithoutLog(ILogger logger, string name);
 
     [LoggerMessage(LogLevel.Critical, "the loop '{Name}' failed")]
     private static partial void LogFailed(ILogger logger, string name, Exception exception);
 
-    [LoggerMessage(LogLevel.Warning, "a loop did not stop within {Seconds} s, going on without it")]
+    [LoggerMessage(LogLevel.Warning, "a loop did not stop within {Seconds} s, continuing without it")]
     private static partial void LogStuck(ILogger logger, double seconds);
 }

@@ -55,8 +55,8 @@ internal sealed partial class GroupAdmission(
             return status;
         var leader = status.LeaderMember?.Address ?? "";
         throw new RefusedException(503, leader.Length > 0
-            ? $"this manager does not lead: ask the one at {leader}"
-            : "this manager does not lead, and knows nobody who does: try again in a moment")
+            ? $"this manager is not the leader: the leader is at {leader}"
+            : "this manager is not the leader, and no leader is known: try again in a moment")
         {
             Leader = leader,
         };
@@ -69,22 +69,22 @@ internal sealed partial class GroupAdmission(
         // First of all: who was removed may have a worker's certificate already, and should hear of it all the same.
         if (status.Removed.Contains(joining.Id))
             throw new RefusedException(410,
-                $"member {joining.Id} was removed from the managers: this host must come back as a new member");
+                $"member {joining.Id} was removed from the Raft group: this host must rejoin as a new member");
         if (members.HasRemoved(joining.Id))
             throw new RefusedException(503, $"member {joining.Id} is being removed: try again in a moment");
         RequireManager(peer);
         if (request.Incarnation != members.Incarnation)
             throw new RefusedException(409, "this member belongs to another incarnation of the cluster, from "
-                + "before a recovery by force: let it leave and join again");
+                + "before a forced recovery: leave the cluster, then join again");
         if (known is not null && known.Node != joining.Node)
-            throw new RefusedException(403, $"member {joining.Id} is node {known.Node}, but the certificate is of "
+            throw new RefusedException(403, $"member {joining.Id} is node {known.Node}, but the certificate belongs to "
                 + $"node {joining.Node}");
         CheckRole(joining.Node);
         if (request.Format < store.Current.Level)
             throw new RefusedException(409, TooOld(status));
         if (AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
-            throw new RefusedException(409, $"node {taken.Node} is a manager at {joining.Address} already: give "
-                + "this one another address with --advertise-addr, or demote that node if it is gone");
+            throw new RefusedException(409, $"node {taken.Node} is already a manager at {joining.Address}: give "
+                + "this host another address with --advertise-addr, or demote that node if it no longer exists");
         if (known is null && members.Members.Length >= ManagerCount.Most)
             throw new RefusedException(409, ManagerCount.TooMany(members.Members.Length));
     }
@@ -94,9 +94,9 @@ internal sealed partial class GroupAdmission(
     {
         var leader = status.Membership.Find(status.Self)?.Node ?? "";
         var version = store.Current.Node(new NodeId(leader))?.Description.DaemonVersion ?? "";
-        return "this host's version of swarmnet is older than the managers' and cannot read what they keep: install "
-            + (version.Length > 0 ? $"version {version} as on the leader" : "the leader's version")
-            + ", or a newer one, and try again";
+        return "this host's version of swarmnet is older than the managers' and cannot read their data: install "
+            + (version.Length > 0 ? $"the leader's version ({version})" : "the leader's version")
+            + " or a newer one, and try again";
     }
 
     /// <summary>A member without a vote was only a try: whoever answers at its address takes its place.</summary>
@@ -106,10 +106,10 @@ internal sealed partial class GroupAdmission(
     private void CheckRole(string id)
     {
         var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw new RefusedException(403,
-            $"node {id} was removed from the cluster: leave, and join again");
+            $"node {id} was removed from the cluster: leave, then join again");
         if (role != NodeRole.Manager)
             throw new RefusedException(403,
-                $"node {id} is to be a worker: `swarmnet node promote {id}` on a manager makes it a manager");
+                $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");
     }
 
     /// <summary>A member that the leader cannot reach would never get the log: its user should know at once.</summary>
@@ -121,8 +121,8 @@ internal sealed partial class GroupAdmission(
                 new DnsEndPoint(address.Address.ToString(), address.Port), ct);
             var shown = PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2);
             if (shown?.NodeId.Value != joining.Node)
-                throw new RefusedException(409, $"at {joining.Address} node {shown?.NodeId.Value ?? "?"} answers "
-                    + $"the leader, not node {joining.Node}: give this host's own address with --advertise-addr");
+                throw new RefusedException(409, $"the leader reached node {shown?.NodeId.Value ?? "?"} at "
+                    + $"{joining.Address}, not node {joining.Node}: set this host's own address with --advertise-addr");
         }
         catch (PeerException e)
         {
@@ -130,7 +130,7 @@ internal sealed partial class GroupAdmission(
             LogUnreachable(logger, joining.Node, joining.Address, e.Message);
             throw new RefusedException(409, $"the manager at {joining.Address} cannot be reached from the leader"
                 + $"{(leader.Length > 0 ? $" at {leader}" : "")} ({e.Message}): open that port between the hosts, or "
-                + "give an address that the others can reach with --advertise-addr");
+                + "set an address that the other managers can reach with --advertise-addr");
         }
     }
 
@@ -158,17 +158,17 @@ internal sealed partial class GroupAdmission(
     {
         if (!peer.IsManager)
             throw new RefusedException(403,
-                "only managers take part in the managers' group: connect with a manager's certificate");
+                "only managers can be members of the Raft group: connect with a manager certificate");
     }
 
     private static IPEndPoint AddressIn(RaftJoinRequest request)
     {
         if (request.MemberId == 0)
-            throw new RefusedException(400, "the member id is 0, which is nobody");
+            throw new RefusedException(400, "0 is not a valid member ID");
         if (!IPEndPoint.TryParse(request.Address, out var address) || address.Port == 0
             || address.Address.Equals(IPAddress.Any) || address.Address.Equals(IPAddress.IPv6Any))
             throw new RefusedException(400, $"'{request.Address}' is not an address that other managers can "
-                + "reach: give IP:PORT with --advertise-addr");
+                + "reach: specify IP:PORT with --advertise-addr");
         return address;
     }
 
@@ -181,14 +181,14 @@ internal sealed partial class GroupAdmission(
         ],
     };
 
-    [LoggerMessage(LogLevel.Information, "Node {Node} at {Address} belongs to the managers' group as member {Member}")]
+    [LoggerMessage(LogLevel.Information, "Node {Node} at {Address} is member {Member} of the Raft group")]
     private static partial void LogTaken(ILogger logger, string node, string address, MemberId member);
 
     [LoggerMessage(LogLevel.Warning,
-        "Node {Node} wants to be a manager at {Address}, where this leader cannot reach it: {Why}")]
+        "Node {Node} requested to join as a manager at {Address}, but this leader cannot reach it: {Why}")]
     private static partial void LogUnreachable(ILogger logger, string node, string address, string why);
 
     [LoggerMessage(LogLevel.Warning,
-        "There are {Voters} managers with a vote already: more make every change slower and survive little more")]
+        "There are already {Voters} voting managers: more slow down every change and add little fault tolerance")]
     private static partial void LogMany(ILogger logger, int voters);
 }

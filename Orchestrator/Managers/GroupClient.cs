@@ -50,10 +50,10 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         Func<HttpRequestMessage> request, string[] managers, CancellationToken ct)
     {
         if (managers.Length == 0)
-            throw new GroupException(GroupFailure.NoLeader, "no other manager of this cluster is known here");
+            throw new GroupException(GroupFailure.NoLeader, "this node knows no other manager of the cluster");
         using var timer = new CancellationTokenSource(Limit, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
-        var problem = "none has answered";
+        var problem = "no manager responded";
         try
         {
             for (var round = 1; ; round++)
@@ -67,8 +67,8 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new GroupException(GroupFailure.NoLeader, "no manager that leads has answered within "
-                + $"{Limit.TotalSeconds:0.#} s; the last problem: {problem}");
+            throw new GroupException(GroupFailure.NoLeader, "no leader responded within "
+                + $"{Limit.TotalSeconds:0.#} s; last error: {problem}");
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     {
         var waiting = new Stack<string>(managers.Reverse());
         var asked = new HashSet<string>(StringComparer.Ordinal);
-        var last = new Answer(null, "none has answered", "");
+        var last = new Answer(null, "no manager responded", "");
         while (asked.Count < MostAsked && waiting.TryPop(out var manager))
         {
             if (!asked.Add(manager))
@@ -109,7 +109,8 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new Answer(null, $"the manager at {manager} has not answered in {CallLimit.TotalSeconds:0} s", "");
+            return new Answer(
+                null, $"the manager at {manager} did not respond within {CallLimit.TotalSeconds:0} s", "");
         }
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or InvalidDataException)
         {
@@ -127,7 +128,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
             return new Answer(
                 RecordSerializer.Deserialize<RaftGroup>(await response.Content.ReadAsByteArrayAsync(ct)), "", "");
         var said = (await response.Content.ReadAsStringAsync(ct)).Trim();
-        var problem = $"the manager at {manager} refuses: "
+        var problem = $"the manager at {manager} refused the request: "
             + (said.Length > 0 ? said : $"status {(int)response.StatusCode}");
         return response.StatusCode switch
         {

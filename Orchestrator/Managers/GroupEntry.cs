@@ -41,8 +41,8 @@ internal sealed partial class GroupEntry(
     {
         await AskAsync(node.Status, ct);
         if (await UntilAsync(HasNews, FirstNews, ct) != Outcome.Seen)
-            throw new GroupException(GroupFailure.NoLeader, "the leader has taken this manager in, but nothing came "
-                + $"from it within {FirstNews.TotalSeconds:0} s: see that {_address} can be reached from all managers");
+            throw new GroupException(GroupFailure.NoLeader, "the leader admitted this manager, but sent nothing "
+                + $"within {FirstNews.TotalSeconds:0} s: check that all managers can reach {_address}");
         if (node.Status.IsRemoved)
             throw new GroupException(GroupFailure.Removed, "this manager was removed while it was joining");
     }
@@ -144,10 +144,10 @@ internal sealed partial class GroupEntry(
         }
     }
 
-    [LoggerMessage(LogLevel.Warning, "This manager was removed from the managers' group, as member {Member}, for ever")]
+    [LoggerMessage(LogLevel.Warning, "This manager (member {Member}) was permanently removed from the Raft group")]
     private partial void LogRemoved(MemberId member);
 
     [LoggerMessage(LogLevel.Warning,
-        "This manager has not found its place in the managers' group, and asks again: {Why}")]
+        "This manager could not join the Raft group, retrying: {Why}")]
     private partial void LogNotIn(string why);
 }

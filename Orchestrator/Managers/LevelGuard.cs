@@ -15,8 +15,9 @@ internal sealed class LevelGuard(StateStore store, IProposer proposer) : IPropos
     {
         var level = store.Current.Level;
         if (level < Transaction.CurrentFormat && FormatOf(command) is var format && format > level)
-            throw new ProposalException(ProposalFailure.TooNew, $"this needs level {format} of the cluster, which has "
-                + $"{level} while a manager runs an older version of swarmnet: upgrade all managers first");
+            throw new ProposalException(ProposalFailure.TooNew, $"this change requires cluster level {format}, but "
+                + $"the level stays {level} while a manager runs an older version of swarmnet: "
+                + "upgrade all managers first");
         return proposer.ProposeAsync(command, ct);
     }
 

@@ -56,11 +56,11 @@ internal sealed partial class LevelLoop(
     }
 
     [LoggerMessage(LogLevel.Information,
-        "All managers run a version that knows level {Level}: the cluster has it from now on, and older versions of "
-        + "swarmnet cannot be managers any more")]
+        "All managers support level {Level}: the cluster now uses that level, and older versions of "
+        + "swarmnet can no longer be managers")]
     private partial void LogRisen(int level);
 
-    [LoggerMessage(LogLevel.Warning, "The cluster's level could not be raised to {Level}, and is tried again: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "The cluster level could not be raised to {Level}, retrying: {Why}")]
     private partial void LogNotRisen(int level, string why);
 }
 

@@ -20,13 +20,13 @@ namespace Orchestrator.Managers;
 /// </remarks>
 internal static class ManagerDecider
 {
-    private const string NotWanted = "its node is not a manager any more";
+    private const string NotWanted = "its node is no longer a manager";
 
     /// <summary>The next step; null when all is as it should be, or a learner has yet to catch up.</summary>
     public static ManagerStep? Next(ManagerView view)
     {
         var unwanted = view.Membership.Members.Where(member => !view.IsWanted(member)).ToArray();
-        return Replaced(view) is { } old ? new ManagerStep.Remove(old, "its node has come back as another member")
+        return Replaced(view) is { } old ? new ManagerStep.Remove(old, "its node has rejoined as another member")
             : Removable(view, unwanted.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle
                 ? new ManagerStep.Remove(idle, NotWanted)
             : Promotable(view) is { } learner ? new ManagerStep.Promote(learner)
@@ -50,9 +50,9 @@ internal static class ManagerDecider
             && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
 
     private static string WhyNot(ManagerView view, Member stays) => view.Membership.Voters() == 1
-        ? $"node {stays.Node} is the last manager and stays one: promote another node first"
-        : $"node {stays.Node} stays a manager for now: without it too few of the managers that are left could be "
-            + "reached. Bring managers back, or demote those that never come back";
+        ? $"node {stays.Node} is the last manager and cannot be demoted: promote another node first"
+        : $"node {stays.Node} stays a manager for now: demoting it would cause a loss of quorum. "
+            + "Bring the unreachable managers back, or demote those that are permanently lost";
 }
 
 /// <summary>What the leader knows of the managers' group and of what is wanted of it.</summary>

@@ -90,18 +90,18 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
         return (await proposer.ProposeAsync(Transaction.Of(changes), ct)).Accepted;
     }
 
-    [LoggerMessage(LogLevel.Information, "Node {Node} is a manager with a vote now, as member {Member}")]
+    [LoggerMessage(LogLevel.Information, "Node {Node} is now a voting manager, as member {Member}")]
     private partial void LogPromoted(string node, MemberId member);
 
-    [LoggerMessage(LogLevel.Information, "Node {Node} was removed from the managers, member {Member}: {Why}")]
+    [LoggerMessage(LogLevel.Information, "Node {Node} (member {Member}) was removed from the Raft group: {Why}")]
     private partial void LogRemoved(string node, MemberId member, string why);
 
-    [LoggerMessage(LogLevel.Information, "This manager is to be a worker: another one takes the lead first")]
+    [LoggerMessage(LogLevel.Information, "This manager is being demoted: transferring leadership first")]
     private partial void LogHandsOver();
 
     [LoggerMessage(LogLevel.Warning, "Managers: {Why}")]
     private partial void LogWaiting(string why);
 
-    [LoggerMessage(LogLevel.Warning, "Managers: a change was not made and is tried again: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "Managers: a membership change failed, retrying: {Why}")]
     private partial void LogNotDone(string why);
 }

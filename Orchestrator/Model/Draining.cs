@@ -26,6 +26,7 @@ public static class Draining
     /// <returns>what is wrong with the label; null when nothing is</returns>
     public static string? ProblemOf(NodeSpec spec) =>
         spec.Labels.TryGetValue(LabelNames.DrainDeadline, out var text) && !DurationSyntax.TryParse(text, out _)
-            ? $"label {LabelNames.DrainDeadline}: '{text}' is no time: need one like 90s, 15m or 2h"
+            ? $"label {LabelNames.DrainDeadline}: '{text}' is not a valid duration: "
+                + "expected a value such as 90s, 15m or 2h"
             : null;
 }

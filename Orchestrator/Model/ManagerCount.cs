@@ -15,6 +15,6 @@ public static class ManagerCount
 
     /// <param name="count">managers that there are</param>
     public static string TooMany(int count) =>
-        $"there are {count} managers, and no more than {Most} are taken since each has to write everything: 3, 5 or 7 "
-        + "are good numbers. Let this node be a worker, or demote another one first";
+        $"the cluster has {count} managers, and the limit is {Most} because each must write every change: 3, 5 or 7 "
+        + "are recommended. Use this node as a worker, or demote another manager first";
 }

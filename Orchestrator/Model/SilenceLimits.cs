@@ -52,21 +52,21 @@ public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect
     {
         foreach (var label in (string[])[LabelNames.SuspectAfter, LabelNames.DownAfter])
             if (spec.Labels.TryGetValue(label, out var text) && !DurationSyntax.TryParse(text, out _))
-                return $"label {label}: '{text}' is not understood: need a time like 3s";
+                return $"label {label}: '{text}' is not a valid duration: expected a value such as 3s";
         var (limits, beat) = (Of(spec, nodes: 0), Text(spec.HeartbeatPeriod));
         if (spec.Labels.ContainsKey(LabelNames.DownAfter) && limits.Down < spec.HeartbeatPeriod * LeastDown)
-            return $"label {LabelNames.DownAfter}: {Text(limits.Down)} is too short, since nodes give a sign of life "
-                + $"each {beat}: need {Text(spec.HeartbeatPeriod * LeastDown)} or more, or a shorter heartbeat";
+            return $"label {LabelNames.DownAfter}: {Text(limits.Down)} is too short, since nodes send a heartbeat "
+                + $"every {beat}: use at least {Text(spec.HeartbeatPeriod * LeastDown)}, or a shorter heartbeat period";
         if (!spec.Labels.ContainsKey(LabelNames.SuspectAfter))
             return null;
         if (limits.Suspect < spec.HeartbeatPeriod * LeastSuspicion)
-            return $"label {LabelNames.SuspectAfter}: {Text(limits.Suspect)} is too short, since nodes give a sign of "
-                + $"life each {beat}: need {Text(spec.HeartbeatPeriod * LeastSuspicion)} or more, or a shorter "
-                + "heartbeat";
+            return $"label {LabelNames.SuspectAfter}: {Text(limits.Suspect)} is too short, since nodes send a "
+                + $"heartbeat every {beat}: use at least {Text(spec.HeartbeatPeriod * LeastSuspicion)}, or a shorter "
+                + "heartbeat period";
         return limits.Suspect < limits.Down
             ? null
-            : $"label {LabelNames.SuspectAfter}: {Text(limits.Suspect)} is not before a node counts as down, which is "
-                + $"after {Text(limits.Down)}: need less, or a longer {LabelNames.DownAfter}";
+            : $"label {LabelNames.SuspectAfter}: {Text(limits.Suspect)} must be shorter than the heartbeat timeout "
+                + $"of {Text(limits.Down)}: use a shorter duration, or a longer {LabelNames.DownAfter}";
     }
 
     private static TimeSpan? Read(ClusterSpec spec, string label) =>

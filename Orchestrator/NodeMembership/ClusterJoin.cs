@@ -35,7 +35,7 @@ internal static class ClusterJoin
         }
         throw last is null
             ? ApiException.Bad(
-                "no manager's address was given: name one, as in swarmnet join --token TOKEN 192.0.2.1:2377")
+                "no manager address was given: specify one, as in swarmnet join --token TOKEN 192.0.2.1:2377")
             : new ApiException(IsForNow(last) ? 503 : 500, last.Message);
     }
 

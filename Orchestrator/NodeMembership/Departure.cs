@@ -49,15 +49,15 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         {
             var why = exception is RuntimeException
                 ? exception.Message
-                : $"they did not end within {patience.TotalSeconds:0} s";
+                : $"they did not stop within {patience.TotalSeconds:0} s";
             if (force)
             {
                 LogTasksLeft(logger, why);
                 return;
             }
             current.ResumeSessions();
-            throw ApiException.Unavailable($"this node's tasks could not be stopped: {why}; it stays in the cluster. "
-                + "Start the engine again, or use --force to leave them running");
+            throw ApiException.Unavailable($"this node's tasks could not be stopped: {why}; the node stays in the "
+                + "cluster. Start the engine again, or use --force to leave the tasks running");
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
     {
         using var limit = new CancellationTokenSource(StepDownLimit, context.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
-        var why = "the other managers have not agreed on it in time";
+        var why = "the other managers did not commit its removal in time";
         try
         {
             while (await ProblemAsync(manager, role, either.Token) is { } problem)
@@ -110,7 +110,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
             await manager.Proposer.ReadBarrierAsync(ct);
             var self = role.Node.Status.Membership.Find(role.Node.Status.Self)?.Node ?? "";
             if (manager.Store.Current.Node(new NodeId(self)) is not { } row)
-                return "it does not belong to the group yet";
+                return "it has not finished joining the group";
             await NodeWrites.UpdateAsync(
                 manager, new NodeVersion(self, row.Meta.Version), row.Spec with { Role = NodeRole.Worker }, force: true,
                 ct);
@@ -139,11 +139,11 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
     }
 
     [LoggerMessage(LogLevel.Warning,
-        "this manager leaves and is still a member of the managers' group: {Why}. Remove it there: swarmnet node rm "
-        + "--force")]
+        "this manager is leaving but is still a member of the Raft group: {Why}. Remove it on another manager: "
+        + "swarmnet node rm --force")]
     private static partial void LogStaysMember(ILogger logger, string why);
 
-    [LoggerMessage(LogLevel.Warning, "something of the cluster's networks is left on this host: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "the cluster's networks were not fully removed from this host: {Reason}")]
     private static partial void LogNetworksLeft(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Warning, "tasks were left running: {Reason}")]

@@ -23,7 +23,7 @@ internal sealed partial class JoinRollback(
     public async ValueTask DisposeAsync()
     {
         using var limit = new CancellationTokenSource(Limit, context.Time);
-        var why = "no manager that leads has answered in time";
+        var why = "no leader responded in time";
         try
         {
             foreach (var manager in managers)
@@ -33,7 +33,7 @@ internal sealed partial class JoinRollback(
                     why = problem;
                     continue;
                 }
-                why = "the managers have not let it go in time";
+                why = "the managers did not remove it in time";
                 await UntilNoMemberAsync(limit.Token);
                 return;
             }
@@ -72,7 +72,7 @@ internal sealed partial class JoinRollback(
                 return;
     }
 
-    [LoggerMessage(LogLevel.Warning, "this host could not join, and is still in the cluster's list as node {Node}: "
-        + "{Why}. Remove it there: swarmnet node demote, then swarmnet node rm")]
+    [LoggerMessage(LogLevel.Warning, "this host could not join, but the cluster still lists it as node {Node}: "
+        + "{Why}. Remove it on a manager: swarmnet node demote, then swarmnet node rm")]
     private static partial void LogStays(ILogger logger, string node, string why);
 }

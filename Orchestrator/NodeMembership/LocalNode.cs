@@ -238,7 +238,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         catch (Exception exception)
         {
             _context.Fatal.TrySetResult(exception);
-            throw ApiException.Unavailable($"this manager cannot start again, its daemon ends: {exception.Message}");
+            throw ApiException.Unavailable(
+                $"this manager cannot restart, so its daemon is exiting: {exception.Message}");
         }
     }
 
@@ -338,7 +339,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var state = NodeSetup.StateOf(first.Identity, first.Addresses, manager.EndPoint, first.Runtime);
         state.DataAddress = first.DataAddress;
         var applied = await manager.Role.Node.ProposeAsync(transaction(state.AdvertiseAddress), ct);
-        Invariant.Require(applied.Accepted, "nothing is in the way of the first transaction");
+        Invariant.Require(applied.Accepted, "the first transaction has no conflicts");
         _stateFile.Save(state);
         Activate(state, identity, manager);
         return state;
@@ -410,7 +411,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         public void Dispose() => gate.Release();
     }
 
-    [LoggerMessage(LogLevel.Information, "made the cluster {Cluster}; this node is {Node}, its first manager")]
+    [LoggerMessage(LogLevel.Information, "created the cluster {Cluster}; this node is {Node}, its first manager")]
     private static partial void LogFounded(ILogger logger, string cluster, string node);
 
     [LoggerMessage(LogLevel.Information,
@@ -423,7 +424,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     [LoggerMessage(LogLevel.Information, "this host is node {Node}, a {Role}")]
     private static partial void LogResumed(ILogger logger, string node, string role);
 
-    [LoggerMessage(LogLevel.Warning, "what this node has kept of its cluster cannot be removed yet: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "cannot remove this node's local cluster data yet: {Reason}")]
     private static partial void LogTraces(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Information, "left the cluster {Cluster}")]

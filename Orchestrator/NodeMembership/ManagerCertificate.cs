@@ -40,6 +40,6 @@ internal static partial class ManagerCertificate
     }
 
     [LoggerMessage(LogLevel.Warning,
-        "this manager's certificate had expired at {Expired} while it was off; it has a new one, good until {End}")]
+        "this manager's certificate expired at {Expired} while it was offline; the new one is valid until {End}")]
     private static partial void LogRenewed(ILogger logger, DateTimeOffset expired, DateTimeOffset end);
 }

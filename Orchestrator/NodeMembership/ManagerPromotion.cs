@@ -76,8 +76,8 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
         {
             throw new GroupException(GroupFailure.Refused, e.Message);
         }
-        throw new GroupException(GroupFailure.Refused, "it is not known under which address the other managers reach "
-            + "this host: say it with --advertise-addr when it joins, or in the daemon's settings");
+        throw new GroupException(GroupFailure.Refused, "the address at which other managers can reach this host is "
+            + "unknown: set it with --advertise-addr when the host joins, or in the daemon's settings");
     }
 
     private AddressChoice? TryTowards(IPEndPoint manager, string listen, IReadOnlyList<HostAddress> host)
@@ -110,9 +110,9 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "this host takes part in the managers' group, at {Address}")]
+    [LoggerMessage(LogLevel.Information, "this host is a member of the Raft group, at {Address}")]
     private static partial void LogBegun(ILogger logger, string address);
 
-    [LoggerMessage(LogLevel.Information, "this host does not take part in the managers' group any more")]
+    [LoggerMessage(LogLevel.Information, "this host is no longer a member of the Raft group")]
     private static partial void LogEnded(ILogger logger);
 }

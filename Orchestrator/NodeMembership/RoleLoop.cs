@@ -147,14 +147,14 @@ internal sealed partial class RoleLoop(
     }
 
     [LoggerMessage(LogLevel.Warning,
-        "this host's part in the managers' group is not as it should be, it is tried again: {Why}")]
+        "cannot update this host's membership in the Raft group, retrying: {Why}")]
     private static partial void LogNotAsItShould(ILogger logger, string why);
 
-    [LoggerMessage(LogLevel.Information, "this manager was at {Old} and is at {New} now")]
+    [LoggerMessage(LogLevel.Information, "this manager's address changed from {Old} to {New}")]
     private static partial void LogMoved(ILogger logger, string old, string @new);
 
     [LoggerMessage(LogLevel.Error,
-        "this host is a manager, but its log {Path} is gone: it asks the other managers to take it in as a new one. If "
-        + "it was the only one, restore a backup on an empty host")]
+        "this host is a manager, but its Raft log {Path} is missing: requesting to rejoin as a new member. If "
+        + "this host was the only manager, restore a backup on an empty host")]
     private static partial void LogMissing(ILogger logger, string path);
 }

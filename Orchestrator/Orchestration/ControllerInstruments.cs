@@ -13,10 +13,10 @@ internal static class ControllerInstruments
 
     public static readonly Counter<long> Overtaken = Instruments.Count(
         "swarmnet_controller_overtaken_total",
-        "Decisions that were made again because something had changed meanwhile");
+        "Decisions that were repeated because of a concurrent change");
 
     private static readonly Counter<long> Restarts = Instruments.Count(
-        "swarmnet_task_restarts_total", "Tasks that this leader made in place of failed ones");
+        "swarmnet_task_restarts_total", "Tasks that this leader created to replace failed tasks");
 
     /// <summary>The transaction has come into force.</summary>
     public static void CountRestarts(Transaction made)

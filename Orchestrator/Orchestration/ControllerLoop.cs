@@ -105,11 +105,11 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
     [LoggerMessage(LogLevel.Debug, "{Controller}: {Changes} changes for {Key}")]
     private static partial void LogChanged(ILogger logger, string controller, int changes, string key);
 
-    [LoggerMessage(LogLevel.Debug, "{Controller}: decision for {Key} was overtaken ({Kind} {Subject}), deciding again")]
+    [LoggerMessage(LogLevel.Debug, "{Controller}: decision for {Key} is outdated ({Kind} {Subject}), retrying")]
     private static partial void LogRefused(
         ILogger logger, string controller, string key, RefusalKind kind, string subject);
 
     [LoggerMessage(LogLevel.Warning,
-        "{Controller}: {Changes} changes for {Key} could not be written, deciding again: {Why}")]
+        "{Controller}: {Changes} changes for {Key} could not be written, retrying: {Why}")]
     private static partial void LogNotWritten(ILogger logger, string controller, string key, int changes, string why);
 }

@@ -115,7 +115,7 @@ internal static class JobRuns
     {
         Runs = [.. job.Runs.Select(run => !run.IsOpen ? run : run with
         {
-            EndedAt = now, Outcome = JobOutcome.Stopped, Message = $"run {job.LastRun + 1} took its place",
+            EndedAt = now, Outcome = JobOutcome.Stopped, Message = $"replaced by run {job.LastRun + 1}",
         })],
     };
 
@@ -147,7 +147,8 @@ internal static class JobRuns
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
         var failures = failed.Length + tasks.Sum(task => task.Restart?.Failed ?? 0);
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
-            return Ended(JobOutcome.Failed, $"{failures} tasks failed, its limit is {limit}{Last(failed)}");
+            return Ended(
+                JobOutcome.Failed, $"{failures} tasks failed, exceeding the backoff limit of {limit}{Last(failed)}");
         var done = plan.Done.Count(slot => slot.Run == run.Number);
         var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
         var isThrough = service.Spec.Mode.Kind == ModeKind.GlobalJob
@@ -159,12 +160,12 @@ internal static class JobRuns
             if (run.Number == last || !StalledRuns.Is(plan, run))
                 return run;
             return failures == 0
-                ? Ended(JobOutcome.Stopped, $"run {last} took its place")
+                ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
                 : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
         }
         return lost == 0
             ? Ended(JobOutcome.Complete, "")
-            : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed for good{Last(failed)}");
+            : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed permanently{Last(failed)}");
 
         JobRun Ended(JobOutcome outcome, string message) =>
             run with { EndedAt = plan.Now, Outcome = outcome, Message = message };
@@ -172,7 +173,7 @@ internal static class JobRuns
 
     private static string Last(ServiceTask[] failed) =>
         failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } why }
-            ? $", the last one: {why}"
+            ? $"; last error: {why}"
             : "";
 
     /// <summary>What goes on, and the last ones that ended.</summary>

@@ -47,8 +47,8 @@ public sealed class JobSchedule
             return false;
         if (zoneName.Length > 0 && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out _))
         {
-            problem = $"label {ServiceOptions.ScheduleTimeZone.Label}: this manager knows no time zone '{zoneName}'; "
-                + "need a name like Europe/Berlin";
+            problem = $"label {ServiceOptions.ScheduleTimeZone.Label}: time zone '{zoneName}' is unknown to this "
+                + "manager; expected a name such as Europe/Berlin";
             return false;
         }
         var zone = zoneName.Length == 0
@@ -58,8 +58,8 @@ public sealed class JobSchedule
         var format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
         if (!CronExpression.TryParse(cron, format, out var expression))
         {
-            problem = $"label {ServiceOptions.Schedule.Label}: '{cron}' is no schedule; need minute, hour, day, "
-                + "month and weekday, as in '*/5 * * * *' or '30 2 * * MON', or a word like @daily";
+            problem = $"label {ServiceOptions.Schedule.Label}: '{cron}' is not a valid schedule; expected minute, "
+                + "hour, day, month and weekday, as in '*/5 * * * *' or '30 2 * * MON', or a macro such as @daily";
             return false;
         }
         // Cronos requires both day fields to match, so each gets an expression of its own.

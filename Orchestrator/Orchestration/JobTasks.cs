@@ -46,7 +46,7 @@ internal static class JobTasks
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob
             && (ulong)task.Slot > service.Spec.Mode.TotalCompletions)
-            plan.Dismiss(task, "the job is to have fewer tasks");
+            plan.Dismiss(task, "the job was scaled down");
     }
 
     private static void Fill(TaskPlan plan, ServiceMode mode, JobRun run)

@@ -12,9 +12,9 @@ internal static class Reaper
             if (IsHomeless(plan, task))
                 plan.Observe(task, TaskState.Orphaned, "the node was removed");
             else if (IsOrphan(plan, task))
-                plan.Observe(task, TaskState.Orphaned, "the node has been away for too long");
+                plan.Observe(task, TaskState.Orphaned, "the node has been down for too long");
             else if (task.Desired >= TaskState.Shutdown && task.Status.State < TaskState.Assigned)
-                plan.Observe(task, TaskState.Shutdown, "stopped before it was placed");
+                plan.Observe(task, TaskState.Shutdown, "stopped before it was scheduled");
         }
         foreach (var task in plan.Tasks.Where(task => task.Desired == TaskState.Remove && IsOver(task)))
             plan.Delete(task);

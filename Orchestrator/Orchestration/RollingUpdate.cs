@@ -357,8 +357,8 @@ internal sealed class UpdateProgress
                 ? Becomes(_status with
                 {
                     State = UpdateState.Paused,
-                    Message = $"{_status.Canary} of {_plan.Wanted.Length} tasks run the new template, the others wait "
-                        + $"for your word: swarmnet service promote {_service.Spec.Name}, or abort",
+                    Message = $"{_status.Canary} of {_plan.Wanted.Length} tasks run the new template, the others are "
+                        + $"waiting for promotion: swarmnet service promote {_service.Spec.Name}, or abort",
                 })
                 : null;
         var watched = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
@@ -399,8 +399,8 @@ internal sealed class UpdateProgress
     {
         { Error.Length: > 0 } status => $": {status.Error}",
         { State: TaskState.Ready } when _stopping.Value.TryGetValue(task.Place, out var former) =>
-            $": task {former.Id}, whose place it takes, does not stop",
-        { State: < TaskState.Running } => ": it did not run in time",
+            $": task {former.Id}, which it replaces, has not stopped",
+        { State: < TaskState.Running } => ": it did not start in time",
         _ => "",
     };
 

@@ -19,11 +19,11 @@ internal static class StartGate
         foreach (var after in order)
         {
             if (state.ServiceMeant(after.Service) is not { } other)
-                return $"waits for service {after.Service}, which is not there";
+                return $"waiting for service {after.Service}, which does not exist";
             if (!HasCome(state, other, after.Condition))
                 return after.Condition == StartCondition.Completed
-                    ? $"waits for {other.Spec.Name} to complete"
-                    : $"waits for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
+                    ? $"waiting for {other.Spec.Name} to complete"
+                    : $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
         }
         return null;
     }

@@ -41,10 +41,10 @@ internal static class UnfitTasks
     {
         foreach (var constraint in ParsedConstraints.Of(occupant.Spec).Hard)
             if (constraint?.Holds(node) == false && !UpToDate.MayStay(state, occupant.Holder, node))
-                return $"node {node.Description.Hostname} does not meet {constraint.Text} any more";
+                return $"node {node.Description.Hostname} no longer satisfies {constraint.Text}";
         var lost = occupant.Holder.Grant?.Generic.FirstOrDefault(
             unit => unit.Unit.Length > 0 && !node.Description.Resources.Generic.Contains(unit));
-        return lost is null ? null : $"node {node.Description.Hostname} has no {lost.Kind}={lost.Unit} any more";
+        return lost is null ? null : $"node {node.Description.Hostname} no longer has {lost.Kind}={lost.Unit}";
     }
 
     /// <param name="staying">in the order in which they go</param>
@@ -71,7 +71,7 @@ internal static class UnfitTasks
             gone.RemoveAt(at);
         }
         return gone.Select(occupant => new UnfitTask(
-            occupant.Holder, $"node {node.Description.Hostname} has less room than it had promised"));
+            occupant.Holder, $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 
     /// <summary>Measures the first resource of which more is promised than there is; null when there is none.</summary>

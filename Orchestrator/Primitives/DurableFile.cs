@@ -64,7 +64,7 @@ public static partial class DurableFile
     private static void Check(int result, string path)
     {
         if (result != 0)
-            throw new IOException($"cannot make {path} durable: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new IOException($"cannot sync {path} to disk: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]

@@ -12,7 +12,7 @@ public static class DurationSyntax
     private const long Second = 1_000_000_000;
     private const long Minute = 60 * Second;
     private const long Hour = 60 * Minute;
-    private const string Example = "write it like 90s, 1m30s or 500ms";
+    private const string Example = "use a value such as 90s, 1m30s or 500ms";
 
     /// <exception cref="FormatException">says what is wrong with the text</exception>
     public static long ParseNanoseconds(string text)

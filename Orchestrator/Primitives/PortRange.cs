@@ -17,7 +17,7 @@ public readonly record struct PortRange(uint First, int Count)
         var first = ParsePort(dash < 0 ? text : text[..dash], example);
         var last = dash < 0 ? first : ParsePort(text[(dash + 1)..], example);
         return last >= first ? new PortRange(first, (int)(last - first) + 1)
-            : throw new FormatException($"the range {text} runs backwards");
+            : throw new FormatException($"the range {text} is invalid: its start is greater than its end");
     }
 
     /// <inheritdoc cref="Parse"/>

@@ -20,11 +20,12 @@ public static class SavedText
         for (var (at, length) = (0, 0); at < bytes.Length; at += length)
         {
             if (Rune.DecodeFromUtf8(bytes[at..], out _, out length) != OperationStatus.Done)
-                throw Wrong(bytes[..at].Count((byte)'\n'), $"byte 0x{bytes[at]:X2} is no UTF-8, but of Latin-1, "
-                    + "Windows-1252 or the like");
+                throw Wrong(bytes[..at].Count((byte)'\n'), $"byte 0x{bytes[at]:X2} is not valid UTF-8 (the "
+                    + "encoding may be Latin-1, Windows-1252 or similar)");
             if (bytes[at] == 0)
                 throw Wrong(
-                    bytes[..at].Count((byte)'\n'), "there is a zero byte, as in UTF-16 without a byte order mark");
+                    bytes[..at].Count((byte)'\n'),
+                    "found a NUL byte (the encoding may be UTF-16 without a byte order mark)");
         }
         return Encoding.UTF8.GetString(bytes);
     }
@@ -37,7 +38,8 @@ public static class SavedText
         }
         catch (DecoderFallbackException)
         {
-            throw new FormatException("it begins as UTF-16 and is none: save it as UTF-8");
+            throw new FormatException(
+                "the file has a UTF-16 byte order mark but is not valid UTF-16: save it as UTF-8");
         }
     }
 

@@ -16,7 +16,7 @@ public static class SizeSyntax
         var number = digits < 0 ? lower : lower[..digits];
         var suffix = digits < 0 ? "" : lower[digits..].TrimStart();
         if (!decimal.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value))
-            throw new FormatException($"\"{text}\" is not a size: write it like 512m or 1.5g");
+            throw new FormatException($"\"{text}\" is not a size: use a value such as 512m or 1.5g");
         for (var power = PowerOf(suffix, text); power > 0 && value <= long.MaxValue; power--)
             value *= 1024;
         return value <= long.MaxValue ? (long)value : throw new FormatException($"\"{text}\" is too large");
@@ -28,14 +28,14 @@ public static class SizeSyntax
         if (unit.Length == 0 && suffix is "" or "b")
             return 0;
         var power = unit.Length == 1 ? Units.IndexOf(unit[0], StringComparison.Ordinal) + 1 : 0;
-        return power > 0 ? power : throw new FormatException($"\"{text}\" has no known unit: use b, k, m, g, t or p");
+        return power > 0 ? power : throw new FormatException($"\"{text}\" has an unknown unit: use b, k, m, g, t or p");
     }
 
     /// <summary>A number of CPUs: <c>0.5</c>, <c>2</c>; in billionths on the wire.</summary>
     public static long ParseNanoCpus(string text)
     {
         if (!decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var cpus))
-            throw new FormatException($"\"{text}\" is not a number of CPUs: write it like 0.5 or 2");
+            throw new FormatException($"\"{text}\" is not a number of CPUs: use a value such as 0.5 or 2");
         if (cpus > long.MaxValue / NanoCpusPerCpu)
             throw new FormatException($"\"{text}\" is too large");
         var nano = cpus * NanoCpusPerCpu;

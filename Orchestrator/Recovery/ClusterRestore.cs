@@ -42,7 +42,7 @@ internal sealed class ClusterRestore
                 backup, command.Passphrase, RestoreCommand.MostBytes, either.Token);
             var image = RecordSerializer.Deserialize<BackupImage>(content);
             var state = image.Restore();
-            var cluster = state.Cluster ?? throw new InvalidDataException("it holds no cluster");
+            var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
             return new ClusterRestore(image, state, IdentityFor(cluster, context));
         }
         catch (BackupException exception)
@@ -51,11 +51,11 @@ internal sealed class ClusterRestore
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw ApiException.Bad($"the backup had not come after {ReadLimit.TotalMinutes:0} minutes");
+            throw ApiException.Bad($"the backup was not received within {ReadLimit.TotalMinutes:0} minutes");
         }
         catch (InvalidDataException exception)
         {
-            throw ApiException.Bad($"the backup is whole, but cannot be used: {exception.Message}");
+            throw ApiException.Bad($"the backup is intact, but cannot be used: {exception.Message}");
         }
     }
 

@@ -18,9 +18,9 @@ internal static class ForcedAddress
         if (!saysListen && command.AdvertiseAddress.Length == 0)
             return null;
         if (context.Options.Advertise.Length > 0)
-            throw ApiException.Bad("--listen-addr, --advertise-addr: the daemon's settings say where this host is "
-                + $"reached ({context.Options.Advertise}), and count at each start: change them there, and leave the "
-                + "flags out");
+            throw ApiException.Bad("--listen-addr, --advertise-addr: the daemon's settings define this host's "
+                + $"address ({context.Options.Advertise}) and apply at every start: change the settings, and omit "
+                + "these flags");
         var listen = saysListen ? command.ListenAddress : state.ListenAddress;
         var chosen = NodeSetup.Choose(listen, Advertised(command, state, listen), context);
         var listenOn = saysListen ? Try(chosen.Listen, state) : chosen.Listen;

@@ -37,8 +37,8 @@ internal static partial class ForcedCluster
     private static Node ManagerIn(StateSnapshot snapshot, StoredNode state)
     {
         if (snapshot.Cluster is null || snapshot.Node(new NodeId(state.NodeId)) is not { } row)
-            throw ApiException.Unavailable("this manager's log does not hold the cluster's state, only what came "
-                + "before it: nothing was changed. Use --force-new-cluster on another manager, or restore a backup");
+            throw ApiException.Unavailable("this manager's Raft log does not contain the cluster state, only earlier "
+                + "entries: nothing was changed. Use --force-new-cluster on another manager, or restore a backup");
         return row with
         {
             Spec = row.Spec with { Role = NodeRole.Manager },
@@ -46,7 +46,7 @@ internal static partial class ForcedCluster
         };
     }
 
-    [LoggerMessage(LogLevel.Warning, "by force the cluster {Cluster} goes on with node {Node} as its only manager, "
-        + "from index {Index}; managers of before are refused from now on")]
+    [LoggerMessage(LogLevel.Warning, "forced recovery: cluster {Cluster} continues with node {Node} as its only "
+        + "manager, from index {Index}; the previous managers are now refused")]
     private static partial void LogMade(ILogger logger, string cluster, string node, ulong index);
 }

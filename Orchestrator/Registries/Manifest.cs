@@ -28,7 +28,7 @@ internal sealed record Manifest(string MediaType, ImmutableArray<ImagePlatform> 
         var config = root.TryGetProperty("config", out var blob) ? Text(Object(blob), "digest") : "";
         return ImageName.IsDigest(config)
             ? new Manifest(type, [], config)
-            : throw new JsonException("neither a manifest of version 2 nor a list of such");
+            : throw new JsonException("expected a version 2 manifest or a manifest list");
     }
 
     /// <summary>The blob that <see cref="Config"/> names.</summary>
@@ -49,7 +49,7 @@ internal sealed record Manifest(string MediaType, ImmutableArray<ImagePlatform> 
         platform.Os is { Length: > 0 } and not "unknown" && platform.Architecture is { Length: > 0 } and not "unknown";
 
     private static JsonElement Object(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Object ? value : throw new JsonException("an object is needed");
+        value.ValueKind == JsonValueKind.Object ? value : throw new JsonException("expected a JSON object");
 
     private static string Text(JsonElement part, string name) =>
         part.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";

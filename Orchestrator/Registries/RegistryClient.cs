@@ -34,7 +34,8 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
             var manifest = Manifest.Read(answer.Body, answer.Type);
             var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(answer.Body, "sha256");
             if (DigestOf(answer.Body, digest[..digest.IndexOf(':')]) != digest)
-                throw new RegistryException(0, $"the registry {image.Registry} sent something else than {digest}");
+                throw new RegistryException(
+                    0, $"the registry {image.Registry} sent content that does not match {digest}");
             var platforms = manifest.Platforms;
             if (manifest.Config.Length > 0)
             {
@@ -69,15 +70,15 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            throw new RegistryException(0, $"the registry {registry} did not answer in time", e);
+            throw new RegistryException(0, $"the registry {registry} did not respond in time", e);
         }
         catch (HttpRequestException e)
         {
-            throw new RegistryException(0, $"the registry {registry} cannot be asked: {Innermost(e).Message}", e);
+            throw new RegistryException(0, $"the request to the registry {registry} failed: {Innermost(e).Message}", e);
         }
         catch (Exception e) when (e is JsonException or IOException or InvalidOperationException)
         {
-            throw new RegistryException(0, $"the answer of the registry {registry} makes no sense: {e.Message}", e);
+            throw new RegistryException(0, $"the registry {registry} sent an invalid response: {e.Message}", e);
         }
     }
 

@@ -83,8 +83,8 @@ internal sealed class RegistryTalk(
     private async Task<string> TokenAsync(Challenge challenge, Uri realm, CancellationToken ct)
     {
         if (realm.Scheme != Uri.UriSchemeHttps && !insecure.Has(realm.Host))
-            throw new RegistryException(0, $"the registry {registry} sends to {realm.GetLeftPart(UriPartial.Path)} for "
-                + "a token: credentials are not sent without TLS");
+            throw new RegistryException(0, $"the registry {registry} uses {realm.GetLeftPart(UriPartial.Path)} as its "
+                + "token server: credentials are not sent without TLS");
         using var request = TokenRequest(challenge, realm);
         request.Headers.UserAgent.Add(UserAgent);
         using var response = await http.SendAsync(request, ct);
@@ -94,7 +94,7 @@ internal sealed class RegistryTalk(
         foreach (var name in (string[])["token", "access_token"])
             if (json.RootElement.TryGetProperty(name, out var token) && token.GetString() is { Length: > 0 } text)
                 return text;
-        throw new JsonException("a token was asked for, and there is none in the answer");
+        throw new JsonException("the token response contains no token");
     }
 
     private HttpRequestMessage TokenRequest(Challenge challenge, Uri realm)
@@ -127,7 +127,7 @@ internal sealed class RegistryTalk(
         while (await stream.ReadAsync(buffer, ct) is var count and > 0)
         {
             if (body.Length + count > MaxBody)
-                throw new IOException($"it is longer than {MaxBody >> 20} MiB");
+                throw new IOException($"the response is larger than {MaxBody >> 20} MiB");
             body.Write(buffer, 0, count);
         }
         return body.GetBuffer().AsMemory(0, (int)body.Length);
@@ -138,12 +138,12 @@ internal sealed class RegistryTalk(
         var status = (int)response.StatusCode;
         var reason = status switch
         {
-            401 when credentials is null or { IsEmpty: true } => "it wants credentials",
-            401 => "it does not take the credentials",
-            429 => "it was asked too often",
-            _ => ReasonOf(await ReadAsync(response, ct)) ?? $"it answered {status}",
+            401 when credentials is null or { IsEmpty: true } => "authentication required",
+            401 => "invalid credentials",
+            429 => "too many requests",
+            _ => ReasonOf(await ReadAsync(response, ct)) ?? $"HTTP status {status}",
         };
-        return new RegistryException(status, $"the registry {registry} refuses: {reason}");
+        return new RegistryException(status, $"the registry {registry} refused the request: {reason}");
     }
 
     /// <summary><c>{"errors":[{"code":"MANIFEST_UNKNOWN","message":"manifest unknown"}]}</c></summary>

@@ -111,7 +111,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         {
             [var only] => only.Address,
             [] => throw new FormatException(
-                "this host has no address other hosts could reach: give one with --advertise-addr"),
+                "this host has no address that other hosts can reach: specify one with --advertise-addr"),
             _ => throw new FormatException("this host has several addresses: choose one with --advertise-addr ("
                 + string.Join(", ", candidates.Select(address => $"{address.Address} on {address.Interface}")) + ")"),
         };

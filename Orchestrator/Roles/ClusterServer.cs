@@ -49,7 +49,7 @@ internal sealed class ClusterServer : IAsyncDisposable
         {
             await application.DisposeAsync();
             throw new IOException($"cannot listen on {listen}: {exception.Message} Choose another address with "
-                + "--listen-addr, or stop what uses it.", exception);
+                + "--listen-addr, or stop the process that uses this address.", exception);
         }
         return new ClusterServer(application) { EndPoint = bound!.IPEndPoint! };
     }

@@ -9,7 +9,7 @@ namespace Orchestrator.Roles;
 /// <summary>The managers' group as this manager sees it, over its own connections.</summary>
 internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IManagerGroup
 {
-    private const string NotYet = "this manager has not tried to reach it yet";
+    private const string NotYet = "this manager has not tried to connect to that member yet";
 
     public GroupStatus Status => Of(node.Status, store.Current);
 

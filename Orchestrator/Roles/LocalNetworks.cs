@@ -160,6 +160,6 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         AuxAddress = pool.AuxiliaryAddresses?.ToDictionary(),
     };
 
-    [LoggerMessage(LogLevel.Warning, "Networks of this host's own engine are left out of a list: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "The networks of this host's engine are omitted from the list: {Reason}")]
     private partial void LogNotListed(string reason);
 }

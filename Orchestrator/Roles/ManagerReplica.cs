@@ -184,12 +184,12 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
-    [LoggerMessage(LogLevel.Warning, "this manager starts without having all of its state confirmed: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "this manager is starting before all of its state is confirmed: {Why}")]
     private static partial void LogNotReady(ILogger logger, string why);
 
-    [LoggerMessage(LogLevel.Information, "this manager leads the cluster now, in term {Term}")]
+    [LoggerMessage(LogLevel.Information, "this manager is now the leader, in term {Term}")]
     private static partial void LogLeads(ILogger logger, ulong term);
 
-    [LoggerMessage(LogLevel.Information, "this manager does not lead any more; it did in term {Term}")]
+    [LoggerMessage(LogLevel.Information, "this manager is no longer the leader; it was leader in term {Term}")]
     private static partial void LogLeadsNoMore(ILogger logger, ulong term);
 }

@@ -88,9 +88,9 @@ internal static class NodeSetup
     /// <exception cref="OptionException">a stored address is damaged, or the setting cannot be used</exception>
     public static AddressChoice AddressesOf(StoredNode state, DaemonOptions options)
     {
-        var listen = AddressIn(state.ListenAddress, "listen on");
+        var listen = AddressIn(state.ListenAddress, "listen");
         if (options.Advertise.Length == 0)
-            return new AddressChoice(listen, AddressIn(state.AdvertiseAddress, "be reached under"));
+            return new AddressChoice(listen, AddressIn(state.AdvertiseAddress, "advertise"));
         try
         {
             return AddressChoice.From("", options.Advertise, listen, AddressChoice.OfThisHost());
@@ -105,7 +105,7 @@ internal static class NodeSetup
         IPEndPoint.TryParse(stored, out var address)
             ? address
             : throw new OptionException(
-                $"node.json names no address to {use}, but '{stored}': restore it from a backup");
+                $"node.json has an invalid {use} address '{stored}': restore the file from a backup");
 
     /// <exception cref="OptionException">the identity is damaged or missing</exception>
     public static NodeIdentity Load(IdentityDirectory identities, string dataDirectory)

@@ -37,7 +37,8 @@ internal sealed class RunningManager : IAsyncDisposable
             Role.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
     }
 
-    public ManagerReplica Role => _role ?? throw new InvariantException("a manager's role starts right after its door");
+    public ManagerReplica Role => _role ?? throw new InvariantException(
+        "a manager's role starts right after its listener");
 
     public TaskOutput Output { get; }
 

@@ -26,8 +26,8 @@ public sealed record BackupImage
     public StateSnapshot Restore()
     {
         if (Format != CurrentFormat)
-            throw new InvalidDataException($"the backup's content has format {Format}; this version knows format "
-                + $"{CurrentFormat} only: restore it with the version that made it, or a newer one");
+            throw new InvalidDataException($"the backup has format {Format}; this version supports only format "
+                + $"{CurrentFormat}: restore the backup with the version that created it, or a newer one");
         var store = new StateStore();
         store.ReadSnapshot(Index, RecordSerializer.Serialize(State))();
         return store.Current;

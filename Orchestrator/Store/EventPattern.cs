@@ -23,12 +23,12 @@ public static class EventPattern
     {
         var (kind, action) = Split(pattern);
         if (kind != Any && !Kinds.Contains(kind))
-            return $"'{pattern}': there are no events of '{kind}', but of {string.Join(", ", Kinds)}"
+            return $"'{pattern}': unknown event type '{kind}': expected one of {string.Join(", ", Kinds)}"
                 + Hint(kind, Kinds);
         var actions = StoredKinds.WithEvents.Where(stored => kind == Any || kind == stored.Name)
             .SelectMany(stored => stored.Events!.Actions).Distinct().ToArray();
         return action == Any || actions.Contains(action) ? null
-            : $"'{pattern}': nothing is told as '{action}' there, but {string.Join(", ", actions)}"
+            : $"'{pattern}': unknown action '{action}': expected one of {string.Join(", ", actions)}"
                 + Hint(action, actions);
     }
 

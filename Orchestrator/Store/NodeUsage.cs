@@ -71,7 +71,7 @@ public sealed record NodeUsage
                 next = next with { Ports = Count(next.Ports, port, sign) };
         if (grant is not null)
             next = next.With(grant, sign);
-        Invariant.Require(next.Tasks >= 0, "a node never has fewer than no tasks");
+        Invariant.Require(next.Tasks >= 0, "a node's task count is never negative");
         return next;
     }
 

@@ -61,7 +61,7 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
         if (_placed is null)
             return;
         var count = _placed.GetValueOrDefault(node) + change;
-        Invariant.Require(count >= 0, "a service never has fewer than no tasks on a node");
+        Invariant.Require(count >= 0, "a service's task count on a node is never negative");
         if (count == 0)
             _placed.Remove(node);
         else

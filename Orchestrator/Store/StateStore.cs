@@ -24,8 +24,8 @@ public sealed class StateStore : IStateMachine
     {
         var transaction = RecordSerializer.Deserialize<Transaction>(command);
         if (transaction.Format is < 1 or > Transaction.CurrentFormat)
-            throw new InvalidDataException($"log entry {index} has format {transaction.Format}; this version knows "
-                + $"formats to {Transaction.CurrentFormat} only: start the version that wrote it, or a newer one");
+            throw new InvalidDataException($"log entry {index} has format {transaction.Format}; this version supports "
+                + $"formats up to {Transaction.CurrentFormat}: start the version that wrote it, or a newer one");
         return Apply(index, transaction);
     }
 
@@ -56,8 +56,8 @@ public sealed class StateStore : IStateMachine
     {
         var image = RecordSerializer.Deserialize<StateImage>(snapshot);
         if (image.Format is < 1 or > StateImage.CurrentFormat)
-            throw new InvalidDataException($"snapshot {index} has format {image.Format}; this version knows formats "
-                + $"to {StateImage.CurrentFormat} only: start the version that wrote it, or a newer one");
+            throw new InvalidDataException($"snapshot {index} has format {image.Format}; this version supports formats "
+                + $"up to {StateImage.CurrentFormat}: start the version that wrote it, or a newer one");
         var builder = new StateBuilder(StateSnapshot.Empty, image.Objects.Length)
         {
             Level = Math.Max(image.Format, Formats.Lowest),
@@ -142,7 +142,7 @@ public sealed class StateStore : IStateMachine
             builder.Put(change.Table, stored, value, value.Meta with { Version = index }),
         ChangeKind.Delete => builder.Delete(change.Table, stored!),
         ChangeKind.Require => null,
-        _ => throw new InvalidDataException($"log entry {index} holds a change without a meaning: {change.Kind}"),
+        _ => throw new InvalidDataException($"log entry {index} contains an unknown kind of change: {change.Kind}"),
     };
 
     private void Publish(StateSnapshot next, Action record)

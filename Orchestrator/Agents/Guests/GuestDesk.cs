@@ -69,7 +69,8 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
     {
         var id = await agent.Runtime.FindNetworkAsync(engineNetwork, ct);
         if (id is null || known.Told?.Networks.TryGetValue(id.Value.Value, out var network) != true)
-            throw new NetworkException("this network is none of the cluster's (any more): remove it from the engine");
+            throw new NetworkException(
+                "this network does not belong to the cluster, or was removed from it: remove it from the engine");
         if (!network!.Attachable)
             throw new NetworkException(GuestAnswer.NotAttachable);
         var request = new AttachRequest { Network = network.Id, Endpoint = endpoint };
@@ -112,12 +113,12 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
                 last = e;
             }
         }
-        throw last ?? new JoinException(JoinFailure.Unreachable, "no manager's address is known");
+        throw last ?? new JoinException(JoinFailure.Unreachable, "no manager address is known");
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "container {Endpoint} cannot join or leave a network: {Error}")]
     private partial void LogRefused(string endpoint, string error);
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "containers on networks are not looked at: {Error}")]
+    [LoggerMessage(Level = LogLevel.Debug, Message = "cannot check the containers attached to networks: {Error}")]
     private partial void LogNotLooked(string error);
 }

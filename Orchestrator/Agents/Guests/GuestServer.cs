@@ -84,7 +84,7 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new GuestAnswer(Error: $"no manager has answered in {Limit.TotalSeconds} s: try again");
+            return new GuestAnswer(Error: $"no manager responded within {Limit.TotalSeconds} s: try again");
         }
     }
 
@@ -105,9 +105,9 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
     }
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "containers that are no tasks cannot join networks: {Path} cannot be listened on: {Error}")]
+        Message = "standalone containers cannot join networks: cannot listen on {Path}: {Error}")]
     private partial void LogNoSocket(string path, string error);
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "a question about a container was not answered: {Error}")]
+    [LoggerMessage(Level = LogLevel.Debug, Message = "a request to attach or detach a container failed: {Error}")]
     private partial void LogBroken(string error);
 }

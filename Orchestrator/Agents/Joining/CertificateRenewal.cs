@@ -81,13 +81,13 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
     }
 
     [LoggerMessage(Level = LogLevel.Information,
-        Message = "this node has a new certificate as {Role}, good until {End}")]
+        Message = "this node has a new {Role} certificate, valid until {End}")]
     private partial void LogRenewed(NodeRole role, DateTimeOffset end);
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "this node is to change its role, and is still a {Role}")]
+    [LoggerMessage(Level = LogLevel.Debug, Message = "this node's role change is pending; it is still a {Role}")]
     private partial void LogSameRole(NodeRole role);
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "this node's certificate (good until {End}) could not be renewed: {Error}. It is tried again")]
+        Message = "cannot renew this node's certificate (valid until {End}), retrying: {Error}")]
     private partial void LogFailed(DateTimeOffset end, string error);
 }

@@ -13,15 +13,15 @@ internal static class JoinProblems
         _ when PeerException.In(error) is { } peer => new JoinException(FailureOf(peer.Problem), peer.Message, error),
         UriFormatException => new JoinException(
             JoinFailure.Unreachable,
-            $"\"{manager}\" is not the address of a manager: it looks like 10.0.0.1:2377",
+            $"\"{manager}\" is not a valid manager address: expected an address such as 10.0.0.1:2377",
             error),
         OperationCanceledException => new JoinException(
             JoinFailure.Unreachable,
-            $"the manager at {manager} has not answered in {JoinClient.Limit.TotalSeconds:0} s: check the address, "
+            $"the manager at {manager} did not respond within {JoinClient.Limit.TotalSeconds:0} s: check the address, "
             + "the port and the firewalls between the hosts",
             error),
         HttpRequestException or IOException or InvalidDataException => new JoinException(
-            JoinFailure.NotAManager, $"what listens at {manager} does not answer as a manager: {error.Message}", error),
+            JoinFailure.NotAManager, $"the server at {manager} did not respond like a manager: {error.Message}", error),
         _ => null,
     };
 
@@ -32,15 +32,15 @@ internal static class JoinProblems
         return response.StatusCode switch
         {
             HttpStatusCode.Forbidden => new JoinException(
-                JoinFailure.WrongToken, $"the manager at {manager} refuses: {reason}"),
+                JoinFailure.WrongToken, $"the manager at {manager} refused the request: {reason}"),
             HttpStatusCode.NotFound => new JoinException(
-                JoinFailure.NotAManager, $"what listens at {manager} is not a manager of swarmnet: {reason}"),
+                JoinFailure.NotAManager, $"the server at {manager} is not a swarmnet manager: {reason}"),
             HttpStatusCode.ServiceUnavailable => new JoinException(
-                JoinFailure.Unavailable, $"the manager at {manager} cannot serve now: {reason}")
+                JoinFailure.Unavailable, $"the manager at {manager} is currently unavailable: {reason}")
             {
                 Leader = LeaderHint.In(response),
             },
-            _ => new JoinException(JoinFailure.Refused, $"the manager at {manager} refuses: {reason}"),
+            _ => new JoinException(JoinFailure.Refused, $"the manager at {manager} refused the request: {reason}"),
         };
     }
 

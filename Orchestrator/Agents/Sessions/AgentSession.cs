@@ -56,7 +56,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            throw new SessionException($"the manager has not answered in {GreetingLimit.TotalSeconds:0} s");
+            throw new SessionException($"the manager did not respond within {GreetingLimit.TotalSeconds:0} s");
         }
         catch (OperationCanceledException) when (listening.IsCancellationRequested && !ct.IsCancellationRequested)
         {
@@ -80,10 +80,10 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private async Task GreetAsync(Stream stream, CancellationToken ct)
     {
         if (await ReadAsync(stream, ct) is not SessionSettings settings)
-            throw new SessionException("the manager's first frame is not the session's settings");
+            throw new SessionException("the manager's first frame does not contain the session settings");
         if (context.Roster.IsFormer(settings))
-            throw new SessionException($"the manager led in term {settings.Term}, and this node has heard of a leader "
-                + $"of term {context.Roster.Settings.Term}") { Leader = "" };
+            throw new SessionException($"the manager was leader in term {settings.Term}, but this node knows a leader "
+                + $"in term {context.Roster.Settings.Term}") { Leader = "" };
         context.Roster.Succeeded();
         Take(settings);
         if (settings.Term > 0)
@@ -129,7 +129,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 case NodeRemoved:
                     return;
                 default:
-                    throw new UnreachableException("no such frame");
+                    throw new UnreachableException("unknown frame type");
             }
         }
     }
@@ -140,11 +140,11 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
 
     private void Take(SessionSettings settings)
     {
-        Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "heartbeats have a period");
+        Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "the heartbeat period is positive");
         context.Roster.Learn(settings);
         context.SettingsChanged();
         if (settings.HeartbeatPeriod < ping)
-            throw new SessionException($"a new heartbeat period: {settings.HeartbeatPeriod}");
+            throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
         _somethingToSay.Set();
     }
 
@@ -152,7 +152,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         var known = Volatile.Read(ref _networks);
         if (!set.Complete && (known == 0 || set.AppliesTo != known))
-            throw new SessionException($"a set of networks is missing: got one for {set.AppliesTo}, have {known}");
+            throw new SessionException(
+                $"missed a network update: received one for version {set.AppliesTo}, have {known}");
         agent.Network.Take(set);
         context.Networks.Take(set);
         Volatile.Write(ref _networks, set.ResultsIn);
@@ -164,7 +165,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         if (!set.Follows(_version))
         {
             throw new SessionException(
-                $"a set of assignments is missing: got one for {set.AppliesTo}, have {_version}");
+                $"missed an assignment update: received one for version {set.AppliesTo}, have {_version}");
         }
         context.Worker.Apply(context.Fence.Hold(set));
         context.Fence.Look();

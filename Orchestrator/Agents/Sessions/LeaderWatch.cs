@@ -74,6 +74,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
             : throw new IOException(await RefusalText.ReadAsync(response, ct));
     }
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "the manager at {Manager} cannot say who leads: {Error}")]
+    [LoggerMessage(Level = LogLevel.Debug,
+        Message = "cannot get the current leader from the manager at {Manager}: {Error}")]
     private partial void LogNotHeard(string manager, string error);
 }

@@ -85,7 +85,7 @@ internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners
     private sealed record OpenStream(CancellationTokenSource Cancel, Task Work);
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "{Limit} log streams are open: request {Request} is left without answer")]
+        Message = "{Limit} log streams are already open: ignoring request {Request}")]
     private partial void LogTooMany(int limit, string request);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "log stream {Request} ended early")]
@@ -139,6 +139,6 @@ internal sealed class LogCall(
         if (reader is not null)
             await reader.ReadAsync(task, request.Options, lines, ct);
         else
-            await lines.WriteAsync(TaskLogReader.Explanation(task, "this node sends too many logs already", now), ct);
+            await lines.WriteAsync(TaskLogReader.Explanation(task, "this node has too many open log streams", now), ct);
     }
 }

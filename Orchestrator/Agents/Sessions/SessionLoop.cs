@@ -77,7 +77,7 @@ internal sealed partial class SessionLoop : IDisposable
     {
         if (_context.Roster.Current is not { } manager)
         {
-            LogFailure("(none)", "no manager's address is known");
+            LogFailure("(none)", "no manager address is known");
             return false;
         }
         using var current = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -143,7 +143,7 @@ internal sealed partial class SessionLoop : IDisposable
             && life.IsCancellationRequested && !ct.IsCancellationRequested)
         {
             var leader = await watching;
-            throw new SessionException($"the one at {leader} leads now") { Leader = leader };
+            throw new SessionException($"the manager at {leader} is now the leader") { Leader = leader };
         }
         finally
         {
@@ -187,14 +187,14 @@ internal sealed partial class SessionLoop : IDisposable
     }
 
     [LoggerMessage(Level = LogLevel.Warning,
-        Message = "no session with the manager at {Manager}: {Error}. Tasks go on; it is tried again")]
+        Message = "no session with the manager at {Manager}: {Error}. Retrying; tasks keep running")]
     private partial void LogEnded(string manager, string error);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "still no session with the manager at {Manager}: {Error}")]
     private partial void LogAgain(string manager, string error);
 
     [LoggerMessage(Level = LogLevel.Error,
-        Message = "a defect of swarmnet ended the session with the manager at {Manager}; another is tried")]
+        Message = "an internal error in swarmnet ended the session with the manager at {Manager}, reconnecting")]
     private partial void LogDefect(string manager, Exception e);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "this node was removed from its cluster")]

@@ -84,7 +84,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         await using var stream = new NodeStream(connection.Transport);
         var handler = await ReadRequestAsync(stream, handshake.Token);
         var error = isOverLimit ? $"the limit of {agent.Options.MaxStreams} open streams is reached"
-            : handler is null ? "this version of swarmnet does not support it; upgrade the node"
+            : handler is null ? "this version of swarmnet does not support the request; upgrade the node"
             : "";
         await FrameStream.WriteFrameAsync(stream, new StreamResponse { Error = error }, handshake.Token);
         if (error.Length == 0)

@@ -82,6 +82,6 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         TaskId = task,
         Stream = LogStream.System,
         Timestamp = now,
-        Text = Encoding.UTF8.GetBytes($"no log of task {task}: {reason}\n"),
+        Text = Encoding.UTF8.GetBytes($"no logs for task {task}: {reason}\n"),
     };
 }

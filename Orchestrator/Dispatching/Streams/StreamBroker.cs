@@ -109,7 +109,7 @@ internal sealed class NodeStreamException(string message) : Exception(message)
         : this(outcome switch
         {
             InviteOutcome.NodeDown or InviteOutcome.NoSession => "its node is not available",
-            InviteOutcome.Sent => "its node does not answer, or cannot reach this manager's cluster port",
+            InviteOutcome.Sent => "its node is not responding, or cannot reach this manager's cluster port",
             InviteOutcome.Unsupported => "its node or the leader runs an older version of swarmnet",
             _ => "the cluster has no leader; retry in a moment",
         }) => IsUnsupported = outcome == InviteOutcome.Unsupported;

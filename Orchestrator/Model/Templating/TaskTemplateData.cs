@@ -103,7 +103,7 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
             return null;
         var known = Fields.Keys.Order(StringComparer.Ordinal).ToList();
         var below = known.FindAll(name => name.StartsWith(path + ".", StringComparison.Ordinal));
-        return $"\"{path}\" is not a field of a template: use {string.Join(", ", below.Count > 0 ? below : known)}";
+        return $"\"{path}\" is not a template field: use {string.Join(", ", below.Count > 0 ? below : known)}";
     }
 
     private static string? CallProblem(string function, ImmutableArray<TemplateNode> arguments, bool isFile)
@@ -114,15 +114,15 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
             "index" => arguments is [var map, var key] && IsMap(map) && !IsMap(key) ? null
                 : "index takes the labels and a name: index .Service.Labels \"name\"",
             "join" => count > 0 && !hasMap ? null
-                : "join takes a separator and texts: join \"-\" .Service.Name .Task.Slot",
+                : "join takes a separator and strings: join \"-\" .Service.Name .Task.Slot",
             "eq" or "ne" => (function == "eq" ? count >= 2 : count == 2) && !hasMap ? null
-                : $"{function} compares two texts: {function} .Task.Slot \"1\"",
-            "not" => count == 1 ? null : "not takes one name: not \"name\"",
+                : $"{function} compares two strings: {function} .Task.Slot \"1\"",
+            "not" => count == 1 ? null : "not takes one argument: not \"name\"",
             "and" or "or" when count > 0 => null,
             "env" or "secret" or "config" when isFile => count == 1 && !hasMap ? null
                 : $"{function} takes one name: {function} \"name\"",
-            _ => $"\"{function}\" is not a function of these templates: only index, join, eq, ne, and, or, not"
-                + (isFile ? ", env, secret and config are" : " are"),
+            _ => $"\"{function}\" is not a supported template function: use index, join, eq, ne, and, or, not"
+                + (isFile ? ", env, secret or config" : ""),
         };
     }
 }

@@ -49,7 +49,7 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
 
     /// <exception cref="KeyNotFoundException">it is not there</exception>
     public T this[string key] =>
-        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"no '{key}' is there");
+        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
 
     public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) =>
         TryFind(_root, new SortKey(key), out value);

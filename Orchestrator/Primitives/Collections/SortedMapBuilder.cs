@@ -28,7 +28,7 @@ public sealed class SortedMapBuilder<T>
     /// <exception cref="KeyNotFoundException">it is not there</exception>
     public T this[string key]
     {
-        get => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"no '{key}' is there");
+        get => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
         set => Put(new SortKey(key), value);
     }
 

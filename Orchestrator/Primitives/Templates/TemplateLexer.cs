@@ -177,7 +177,7 @@ public sealed class TemplateLexer
     {
         var end = _text.IndexOf('`', _at + 1);
         if (end < 0)
-            throw new TemplateException("the quoted text is not closed: ` is missing", _at);
+            throw new TemplateException("the quoted string is not closed: ` is missing", _at);
         var value = _text[(_at + 1)..end];
         _at = end + 1;
         return value;
@@ -190,7 +190,7 @@ public sealed class TemplateLexer
         while (_at < _text.Length && _text[_at] != '"' && !(_isPortable && _text[_at] == '\n'))
             value.Append(_text[_at] == '\\' ? ReadEscape() : _text[_at++]);
         if (_at == _text.Length || _text[_at] != '"')
-            throw new TemplateException("the quoted text is not closed: \" is missing", begin);
+            throw new TemplateException("the quoted string is not closed: \" is missing", begin);
         _at++;
         return value.ToString();
     }
@@ -205,7 +205,8 @@ public sealed class TemplateLexer
             'r' => '\r',
             '"' or '\\' => escaped,
             not '\0' when !_isPortable => escaped,
-            _ => throw new TemplateException($"\\{escaped} is not an escape: \\n, \\t, \\r, \\\" and \\\\ are", _at),
+            _ => throw new TemplateException(
+                $"\\{escaped} is not a valid escape: use \\n, \\t, \\r, \\\" or \\\\", _at),
         };
         _at += 2;
         return value;

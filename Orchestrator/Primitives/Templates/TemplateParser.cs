@@ -79,7 +79,7 @@ internal sealed class TemplateParser
     {
         var position = _isPortable ? _action.Position : Position;
         if (depth > MaxBlockDepth)
-            throw new TemplateException($"more than {MaxBlockDepth} blocks inside each other", position);
+            throw new TemplateException($"more than {MaxBlockDepth} nested blocks", position);
         var keyword = Take().Text;
         var variables = keyword == "range" ? ParseVariables() : [];
         var condition = ParseRestOfAction();
@@ -95,9 +95,10 @@ internal sealed class TemplateParser
         }
         return closer switch
         {
-            null when _isPortable => throw new TemplateException("this condition has no end: {{end}}", position),
+            null when _isPortable => throw new TemplateException(
+                "the condition is not closed: {{end}} is missing", position),
             null => throw new TemplateException("{{" + keyword + "}} is never closed by {{end}}", position),
-            "else" => throw new TemplateException("a condition has one else", _action.Position),
+            "else" => throw new TemplateException("a condition can have only one else", _action.Position),
             _ when _isPortable && Next is not null => throw new TemplateException("nothing can follow end", Position),
             _ => block,
         };
@@ -161,7 +162,7 @@ internal sealed class TemplateParser
     private TemplateNode ParseOperand(int depth)
     {
         if (depth > MaxParenthesisDepth)
-            throw new TemplateException($"more than {MaxParenthesisDepth} parentheses inside each other", Position);
+            throw new TemplateException($"more than {MaxParenthesisDepth} nested parentheses", Position);
         var (kind, text, position, _) = Take();
         return kind switch
         {
