@@ -82,7 +82,7 @@ public sealed class LogLevels
     private static string KnownArea(string text) =>
         Areas.Contains(text.ToLower(CultureInfo.InvariantCulture))
             ? text.ToLower(CultureInfo.InvariantCulture)
-            : throw new FormatException($"no area of the log is '{text}': use one of {string.Join(", ", Areas)}");
+            : throw new FormatException($"unknown log area '{text}': use one of {string.Join(", ", Areas)}");
 
     private static LogLevel LevelOf(string text)
     {
@@ -96,7 +96,7 @@ public sealed class LogLevels
             if (known.Key == word)
                 return known.Value;
         throw new FormatException(
-            $"'{text}' is no level: use one of {string.Join(", ", Words.Select(known => known.Key))}");
+            $"'{text}' is not a valid log level: use one of {string.Join(", ", Words.Select(known => known.Key))}");
     }
 
     private static string WordOf(LogLevel level) => Words.First(known => known.Value == level).Key;

@@ -121,7 +121,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
             else
                 progress = Ended(Released(progress, due, now), due with
                 {
-                    Outcome = HookOutcome.GivenUp, NextTry = null, Error = $"not kept any more; {due.Error}",
+                    Outcome = HookOutcome.GivenUp, NextTry = null,
+                    Error = $"the event is no longer retained; {due.Error}",
                 });
         var probesAt = isStuck && probing.NextTry > now ? probing.NextTry : (DateTimeOffset?)null;
         return new HookStep(progress, null, WakeAt(progress, probesAt));

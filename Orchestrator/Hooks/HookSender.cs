@@ -38,8 +38,8 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             return new HookAnswer(status, status switch
             {
                 >= 200 and < 300 => "",
-                >= 300 and < 400 => "it sends elsewhere, and redirects are not followed",
-                _ => "it refuses",
+                >= 300 and < 400 => "the receiver responded with a redirect, and redirects are not followed",
+                _ => "the receiver rejected the request",
             })
             {
                 Pause = response.Headers.RetryAfter is { } asked
@@ -49,7 +49,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new HookAnswer(0, $"no answer within {Patience.Seconds} s");
+            return new HookAnswer(0, $"no response within {Patience.Seconds} s");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -128,7 +128,8 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
         IPAddress[] own = [.. managers(), .. OfThisHost()];
         var outside = found.Where(address => LocalAddresses.KindOf(address, own) is null).ToArray();
         return outside.Length > 0 || found is not [var first, ..] ? outside : throw new IOException(
-            $"{first} is {LocalAddresses.KindOf(first, own)}: only a hook made with --allow-local may go there");
+            $"{first} is {LocalAddresses.KindOf(first, own)}: only a webhook created with --allow-local may "
+            + "connect to it");
     }
 
     private static IEnumerable<IPAddress> OfThisHost() => NetworkInterface.GetAllNetworkInterfaces()

@@ -23,9 +23,9 @@ internal sealed class BrowserGuard(RequestDelegate next, ApiContext api, DaemonO
         headers.CacheControl = "no-store";
         if (!IsKnownHost(http.Request.Host))
             return Respond.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest,
-                $"this daemon does not go by the name {http.Request.Host.Host}: use its address, or set --ui-url");
+                $"unknown host name {http.Request.Host.Host}: use the daemon's IP address, or set --ui-url");
         if (!IsSameOrigin(http.Request.Headers.Origin, http.Request.Host))
-            return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "another site's page asks for this");
+            return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "cross-origin requests are not allowed");
         return next(http);
     }
 

@@ -35,7 +35,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
     {
         var request = await RequestBody.ReadAsync(http, WireJson.Default.CommandRequestDto);
         if (request.Arguments.Any(word => word is null))
-            throw ApiException.Bad("Arguments: each has to be a text");
+            throw ApiException.Bad("Arguments: each argument must be a string");
         var output = Channel.CreateBounded<CommandOutputDto>(
             new BoundedChannelOptions(MaxBufferedChunks) { FullMode = BoundedChannelFullMode.DropOldest });
         var connection = new CommandConnection(socketPath, WebUiAuthenticator.BearerToken(http));
@@ -47,7 +47,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
             // A denial before the first output becomes the response's status. A later one is the command's error.
             await output.Reader.WaitToReadAsync(stop.Token);
             if (connection.WasDenied)
-                throw ApiException.Bad("Arguments: the page does not run this command");
+                throw ApiException.Bad("Arguments: this command is not available in the web UI");
             await Respond.BeginAsync(http, Respond.JsonType);
             await foreach (var chunk in output.Reader.ReadAllAsync(stop.Token))
             {
@@ -86,7 +86,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         foreach (var (path, content) in request.Files ?? new Dictionary<string, byte[]>())
             if (content is null || path.Contains('\0', StringComparison.Ordinal)
                 || !files.TryAdd(Path.GetFullPath(path, Folder), content))
-                throw ApiException.Bad($"Files: '{path}' is no path, has no content or is given twice");
+                throw ApiException.Bad($"Files: '{path}' is not a valid path, has no content or is given twice");
         return files;
     }
 

@@ -32,8 +32,8 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
         FileEndpoints.Kind => files.ChallengeAsync(http),
         not null when caller == Caller.Anonymous => WebUiTokens.RejectAsync(http, api),
         CommandEndpoint.Kind =>
-            Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this token is for looking only"),
-        _ => Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "the page does not do this"),
+            Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this token is read-only"),
+        _ => Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this operation is not available in the web UI"),
     };
 
     private Caller FromCookie(HttpContext http) =>

@@ -36,7 +36,7 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         var logger = context.Logging.CreateLogger<WebUiServer>();
         try
         {
-            await application.StartAsync($"--ui-addr: cannot serve the page on {address}");
+            await application.StartAsync($"--ui-addr: cannot serve the web UI on {address}");
         }
         catch (OptionException exception) when (options.PageAddress is null)
         {
@@ -82,9 +82,9 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         await _application.DisposeAsync();
     }
 
-    [LoggerMessage(LogLevel.Information, "the page is served on {Address}: swarmnet ui opens it")]
+    [LoggerMessage(LogLevel.Information, "the web UI is served on {Address}: run swarmnet ui to open it")]
     private static partial void LogServes(ILogger logger, string address);
 
-    [LoggerMessage(LogLevel.Warning, "the page is not served: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "the web UI is not served: {Reason}")]
     private static partial void LogNotServed(ILogger logger, string reason);
 }

@@ -9,7 +9,7 @@ internal static class Passphrases
     public static string Checked(string? passphrase)
     {
         if (string.IsNullOrEmpty(passphrase))
-            throw ApiException.Bad("Passphrase: a backup is encrypted, and there is no passphrase");
+            throw ApiException.Bad("Passphrase: a passphrase is required, because backups are encrypted");
         if (passphrase.Length > BackupKey.LongestPassphrase)
             throw ApiException.Bad($"Passphrase: longer than {BackupKey.LongestPassphrase} characters");
         return passphrase;
@@ -18,7 +18,7 @@ internal static class Passphrases
     /// <exception cref="ApiException">it cannot protect a new backup</exception>
     public static string ForNew(string? passphrase) => Checked(passphrase).Length >= BackupKey.ShortestPassphrase
         ? passphrase!
-        : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.ShortestPassphrase} characters. A backup holds "
-            + "the key of the cluster's CA and all credentials, and whoever gets the file can try passphrases on it "
-            + "for as long as they like");
+        : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.ShortestPassphrase} characters. A backup "
+            + "contains the cluster's CA key and all credentials, and anyone who obtains the file can guess "
+            + "passphrases offline without limit");
 }

@@ -51,9 +51,9 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var content = new ArrayBufferWriter<byte>();
         RecordSerializer.Serialize(content, BackupImage.Of(manager.Store.Current, manager.Time.GetUtcNow()));
         if (content.WrittenCount > RestoreCommand.MostBytes)
-            throw new ApiException(StatusCodes.Status500InternalServerError, "the cluster's state is larger than "
-                + $"{RestoreCommand.MostBytes >> 20} MiB, which is the limit of a backup: copy a manager's data "
-                + "directory instead, while its daemon does not run");
+            throw new ApiException(StatusCodes.Status500InternalServerError, "the cluster state is larger than "
+                + $"{RestoreCommand.MostBytes >> 20} MiB, the size limit for backups: copy a manager's data directory "
+                + "instead, while its daemon is stopped");
         using var key = BackupKey.Create(passphrase, manager.Ids.Fill);
         http.Response.ContentType = "application/octet-stream";
         await BackupFile.WriteAsync(http.Response.Body, content.WrittenMemory, key, http.RequestAborted);

@@ -48,6 +48,6 @@ internal static class RestoreRequestReader
             : throw Malformed();
     }
 
-    private static ApiException Malformed() => ApiException.Bad("the body of a restore is the length of its JSON in 4 "
-        + "bytes, big-endian, the JSON, and the backup: use \"swarmnet restore\"");
+    private static ApiException Malformed() => ApiException.Bad("malformed restore request; the body must be the JSON "
+        + "length (4 bytes, big-endian), the JSON, and then the backup: use \"swarmnet restore\"");
 }

@@ -142,5 +142,5 @@ internal static class ApiWords
     };
 
     private static ApiException Unknown(string field, string? word, string known) =>
-        ApiException.Bad($"{field}: unknown value '{word}', need one of {known}");
+        ApiException.Bad($"{field}: unknown value '{word}', expected one of {known}");
 }

@@ -35,13 +35,14 @@ internal static class ClusterLevel
         var unknown = group.Members.Where(member => member.Format == 0).ToArray();
         return (older, unknown) switch
         {
-            ([_], _) => $"{Names(older, state)} runs an older version of swarmnet; upgrade it, then this works by "
-                + "itself",
-            ([_, ..], _) => $"{Names(older, state)} run an older version of swarmnet; upgrade them, then this works by "
-                + "itself",
+            ([_], _) => $"{Names(older, state)} runs an older version of swarmnet; upgrade it to enable the feature "
+                + "automatically",
+            ([_, ..], _) => $"{Names(older, state)} run an older version of swarmnet; upgrade them to enable the "
+                + "feature automatically",
             (_, [_, ..]) => $"{Names(unknown, state)} cannot be reached, and may run an older version of swarmnet; "
-                + "bring back what is away, with this version, or demote it, then this works by itself",
-            _ => "all managers run a version that has them, and are changing over; try again in a moment",
+                + "bring each unreachable manager back with this version, or demote it, to enable the feature "
+                + "automatically",
+            _ => "all managers support the feature and are enabling it; try again in a moment",
         };
     }
 

@@ -80,8 +80,8 @@ internal static class Lookups
     {
         var some = string.Join(", ", found.Take(MostNamed).Select(one => Describe(one)));
         var more = found.Length > MostNamed ? ", …" : "";
-        return ApiException.Bad($"{kind} {text} is ambiguous ({found.Length} matches found): {some}{more}. "
-            + $"Say which by its id{Leftover(found)}");
+        return ApiException.Bad($"{kind} {text} is ambiguous ({found.Length} matches found): {some}{more}. Specify one "
+            + $"by its ID{Leftover(found)}");
     }
 
     private static string Describe(IStoreObject one) => one switch

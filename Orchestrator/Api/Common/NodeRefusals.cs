@@ -49,10 +49,10 @@ internal static class NodeRefusals
     public static void RequireManager(LocalNodeStatus status)
     {
         if (status.Role != LocalNodeRole.Manager)
-            throw ApiException.Unavailable("--force-new-cluster begins with a manager's state, and this host has none: "
+            throw ApiException.Unavailable("--force-new-cluster requires a manager's state, and this host has none: "
                 + (status.Role == LocalNodeRole.Worker
                     ? "it is a worker. Use a host that is a manager of the cluster, or restore a backup"
-                    : "it is in no cluster. Leave the flag out to make a new cluster, or restore a backup"),
+                    : "it is not part of a cluster. Omit the flag to create a new cluster, or restore a backup"),
                 status.Role == LocalNodeRole.Worker ? ErrorCodes.NotManager : null);
     }
 

@@ -32,7 +32,7 @@ internal static class Proposing
                 return;
             subject = applied.Refusal?.Subject ?? "";
         }
-        throw ApiException.Unavailable($"{subject} is changed by others all the time: try again");
+        throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
     }
 
     private static async Task<Applied> ProposeAsync(
@@ -40,7 +40,7 @@ internal static class Proposing
     {
         var applied = await proposer.ProposeAsync(transaction, ct);
         return applied.Refusal is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }
-            ? throw ApiException.Unavailable("the change was not made: the managers got another leader. Try again")
+            ? throw ApiException.Unavailable("the change was not applied because the leader changed. Try again")
             : applied;
     }
 }

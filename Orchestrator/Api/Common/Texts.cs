@@ -24,28 +24,29 @@ internal static class Texts
             bytes += Encoding.UTF8.GetByteCount(name) + Encoding.UTF8.GetByteCount(value);
         }
         if (bytes > Limits.LabelBytes)
-            throw ApiException.Bad($"{field}: {bytes} bytes of labels are more than the limit of {Limits.LabelBytes}");
+            throw ApiException.Bad(
+                $"{field}: labels total {bytes} bytes, which exceeds the limit of {Limits.LabelBytes}");
     }
 
     private static void Visible(string field, string name, string value)
     {
         Plain($"{field}: the name of a label", name);
         if (value.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
-            throw ApiException.Bad($"{field}: the value of '{name}' holds a control character");
+            throw ApiException.Bad($"{field}: the value of '{name}' contains a control character");
     }
 
     /// <summary>Without what terminals obey and nobody sees.</summary>
     public static void Plain(string field, string text)
     {
         if (text.Any(char.IsControl))
-            throw ApiException.Bad($"{field} holds a control character: "
+            throw ApiException.Bad($"{field} contains a control character: "
                 + $"'{string.Concat(text.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : $"{c}"))}'");
     }
 
     public static void NoZero(string field, string text)
     {
         if (text.Contains('\0'))
-            throw ApiException.Bad($"{field}: a text holds a zero character");
+            throw ApiException.Bad($"{field}: a value contains a NUL character");
     }
 
     public static void NoZero(string field, ImmutableArray<string> texts)
@@ -58,6 +59,6 @@ internal static class Texts
     public static void Word(string field, string text)
     {
         if (text.Length == 0 || text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c)))
-            throw ApiException.Bad($"{field}: '{text}' is no name");
+            throw ApiException.Bad($"{field}: '{text}' is not a valid name");
     }
 }

@@ -16,8 +16,9 @@ internal static class ConnectivityDiagnosis
         if (facts.Error.Length > 0)
             return
             [
-                new Finding(Severity.Error, Check, $"this host can carry no networks: {facts.Error}",
-                    "it gets no tasks that are on one, and its published ports lead nowhere", "see to that here"),
+                new Finding(Severity.Error, Check, $"networking is unavailable on this host: {facts.Error}",
+                    "this host gets no tasks that use a network, and its published ports reach no tasks",
+                    "fix the reported problem on this host"),
             ];
         Finding[] found =
         [
@@ -28,36 +29,36 @@ internal static class ConnectivityDiagnosis
         ];
         return found.Length > 0 ? found : [new Finding(Severity.Ok, Check, facts.Ways.Length switch
         {
-            0 => "published ports lead to tasks",
-            1 => "the tasks of 1 other node are reached",
-            var count => $"the tasks of {count} other nodes are reached",
+            0 => "published ports are forwarded to tasks",
+            1 => "the tasks of 1 other node are reachable",
+            var count => $"the tasks of {count} other nodes are reachable",
         })];
     }
 
     private static Finding OfRules() => new(Severity.Warn, Check,
-        "somebody has just removed rules for published ports from this host's firewall",
-        "until they are back, at most 30 seconds, these ports do not answer here",
-        "do not flush what others made: reload one firewall's own rules instead of 'nft flush ruleset'");
+        "rules for published ports were just removed from this host's firewall",
+        "published ports are unreachable on this host until the rules are restored, within 30 seconds",
+        "do not flush other programs' rules: reload only your firewall's rules instead of 'nft flush ruleset'");
 
     private static Finding OfSilence(WayFacts way, int port) => way.IsHeard
         ? new Finding(Severity.Error, Check,
-            $"what the node at {way.Address} sends over UDP {port} arrives here, and this host's firewall drops it",
-            "tasks here and there do not reach each other, nor do published ports that lead there",
-            $"let it in: {(way.Address.Contains(':', StringComparison.Ordinal) ? "ip6tables" : "iptables")} -I INPUT "
+            $"this host's firewall drops incoming traffic on UDP {port} from the node at {way.Address}",
+            "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
+            $"allow it: {(way.Address.Contains(':', StringComparison.Ordinal) ? "ip6tables" : "iptables")} -I INPUT "
             + $"-p udp --dport {port} -s {way.Address} -j ACCEPT, "
             + $"or ufw allow from {way.Address} to any port {port} proto udp")
         : new Finding(Severity.Error, Check,
-            $"the node at {way.Address} does not answer over UDP {port}: nothing of it arrives here",
-            "tasks here and there do not reach each other, nor do published ports that lead there",
-            $"let UDP {port} from this host in there, and through firewalls and cloud rules between the two; "
-            + "swarmnet doctor on that node tells whether its own firewall drops it");
+            $"the node at {way.Address} does not respond on UDP {port}: no packets from it reach this host",
+            "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
+            $"allow UDP {port} from this host on that node, and in firewalls and cloud rules between the two; swarmnet "
+            + "doctor on that node shows whether its own firewall drops the traffic");
 
     private static Finding OfLength(WayFacts way, NetworkFacts facts) => new(Severity.Error, Check,
         string.Create(CultureInfo.InvariantCulture,
-            $"packets of tasks get to the node at {way.Address} up to {way.Longest} bytes, "
-                + $"and may have {facts.TaskMtu}"),
-        "short answers come and long ones hang",
-        "give the network device of both hosts the MTU that the way between them has: ip link set dev eth0 mtu "
+            $"the path to the node at {way.Address} carries task packets of up to {way.Longest} bytes, "
+                + $"but the task MTU is {facts.TaskMtu}"),
+        "small responses arrive, but large ones hang",
+        "set the network interface of both hosts to the path MTU: ip link set dev eth0 mtu "
         + Fitting(facts.DeviceMtu - facts.TaskMtu + way.Longest).ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Bridges let 4 bytes more through than they carry for sure, for the tag of a VLAN.</summary>

@@ -37,25 +37,25 @@ public static class Diagnosis
     private static Finding OfNode(HostFacts facts) => facts.Node switch
     {
         { Error.Length: > 0 } node => new Finding(
-            Severity.Error, "node", $"this {Word(node.Role)} does not work: {node.Error}",
-            "it takes no part in the cluster until that is over",
-            "look at the daemon's log: journalctl -u swarmnet"),
-        { Role: LocalNodeRole.Inactive } => new Finding(Severity.Ok, "node", "this host is in no cluster"),
+            Severity.Error, "node", $"this {Word(node.Role)} is not working: {node.Error}",
+            "this host does not participate in the cluster until the error is resolved",
+            "check the daemon's log: journalctl -u swarmnet"),
+        { Role: LocalNodeRole.Inactive } => new Finding(Severity.Ok, "node", "this host is not part of a cluster"),
         var node => new Finding(Severity.Ok, "node", $"this host is a {Word(node.Role)}, node {node.NodeId?.Value}"),
     };
 
     private static Finding OfFlush(DiskFacts disk)
     {
         if (disk.Flush is not { } flush)
-            return new Finding(Severity.Error, "flush", $"{disk.Directory} keeps nothing: {disk.Error}",
-                "what is acknowledged could be lost, so nothing is: a manager stops, a worker forgets its tasks",
-                "look at the kernel's messages (dmesg), make room or replace the disk, then restart the daemon");
+            return new Finding(Severity.Error, "flush", $"cannot write durably to {disk.Directory}: {disk.Error}",
+                "writes could be lost, so none are acknowledged: a manager stops, a worker forgets its tasks",
+                "check the kernel log (dmesg), free disk space or replace the disk, then restart the daemon");
         var what = string.Create(
             CultureInfo.InvariantCulture, $"a write is durable after {flush.TotalMilliseconds:0.0} ms");
         if (flush < SlowFlush)
             return new Finding(Severity.Ok, "flush", what);
         return new Finding(flush < HopelessFlush ? Severity.Warn : Severity.Error, "flush", what,
-            "every change of the cluster waits for that, and a manager as slow as this may lose its leadership",
+            "every cluster change waits for the disk, and a manager this slow may lose leadership",
             $"put {disk.Directory} on a local SSD that nothing else writes to");
     }
 
@@ -69,8 +69,9 @@ public static class Diagnosis
             : Severity.Ok;
         return severity == Severity.Ok
             ? new Finding(severity, "space", what)
-            : new Finding(severity, "space", what, "a daemon whose disk is full stops; tasks go on, unmanaged",
-                "make room: old images (docker image prune), logs of tasks, or a larger disk");
+            : new Finding(severity, "space", what,
+                "a daemon whose disk is full stops; its tasks keep running, unmanaged",
+                "remove old images (docker image prune) or task logs, or use a larger disk");
     }
 
     private static Finding OfCertificate(CertificateFacts certificate, DateTimeOffset now)
@@ -79,36 +80,37 @@ public static class Diagnosis
         var until = certificate.NotAfter.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
         if (now < certificate.NotBefore)
             return new Finding(Severity.Error, "certificate", "this node's certificate is not valid yet",
-                "no other node talks to this one", "set this host's clock right");
+                "other nodes reject this node", "correct this host's clock");
         if (left <= TimeSpan.Zero)
             return new Finding(Severity.Error, "certificate", $"this node's certificate expired at {until} UTC",
-                "no other node talks to this one",
-                "set the clock right if it is wrong; else restart the daemon on a manager, leave and join on a worker");
+                "other nodes reject this node",
+                "correct the clock if it is wrong; otherwise restart the daemon on a manager, "
+                + "or leave and rejoin on a worker");
         // Renewal begins between 50 and 80 % of its time: so late it has failed for some time.
         return left < (certificate.NotAfter - certificate.NotBefore) / 5
             ? new Finding(Severity.Warn, "certificate", $"this node's certificate expires at {until} UTC",
-                "it should have been renewed before, and without it no other node talks to this one",
-                "see that a manager leads the cluster and that this host reaches it; the daemon's log says what failed")
-            : new Finding(Severity.Ok, "certificate", $"this node's certificate is good until {until} UTC");
+                "renewal is overdue, and other nodes reject this node once the certificate expires",
+                "check that the cluster has a leader and this host can reach it; the daemon's log shows what failed")
+            : new Finding(Severity.Ok, "certificate", $"this node's certificate is valid until {until} UTC");
     }
 
     private static Finding OfEngine(EngineFacts engine) => engine.Error.Length > 0
         ? new Finding(Severity.Error, "engine", engine.Error, "this node gets no new tasks",
-            "start the engine (systemctl start docker), or see --docker-host and --runtime of the daemon")
+            "start the engine (systemctl start docker), or check the daemon's --docker-host and --runtime")
         : new Finding(Severity.Ok, "engine", engine.Runtime == "docker"
-            ? "the engine answers"
+            ? "the engine is responding"
             : "tasks run as plain processes, without an engine");
 
     private static IEnumerable<Finding> OfKernel(HostFacts facts)
     {
         if (facts.Engine is { Runtime: "docker", CgroupVersion: 1 })
-            yield return new Finding(Severity.Warn, "cgroups", "this host uses control groups of version 1",
-                "engines and systemd give them up, and limits on memory are less exact",
+            yield return new Finding(Severity.Warn, "cgroups", "this host uses cgroup v1",
+                "container engines and systemd are dropping cgroup v1, and its memory limits are less accurate",
                 "boot with systemd.unified_cgroup_hierarchy=1");
         if (facts.Engine.OpenFiles is { } files && files < FewOpenFiles)
-            yield return new Finding(Severity.Warn, "files", $"the daemon may open {files} files at once",
-                "each node of the cluster and each reader of a log needs one",
-                "set LimitNOFILE=65536 in its unit, or ulimit -n 65536 where it is started");
+            yield return new Finding(Severity.Warn, "files", $"the daemon is limited to {files} open files",
+                "each cluster node and each log reader needs a file descriptor",
+                "set LimitNOFILE=65536 in the daemon's systemd unit, or run ulimit -n 65536 before starting it");
     }
 
     private static string Word(LocalNodeRole role) => role switch

@@ -24,41 +24,43 @@ internal static class GroupDiagnosis
         var margin = group.Reachable - quorum;
         var what = $"{Managers(group.Voters)}, {group.Reachable} reachable: ";
         if (margin < 0)
-            return new Finding(Severity.Error, "quorum", $"{what}{quorum} are needed",
-                "nothing can be changed, and lost tasks are not replaced; what runs goes on",
-                "bring the others back; if they are lost for good: swarmnet init --force-new-cluster on one manager");
+            return new Finding(Severity.Error, "quorum", $"{what}{quorum} are needed for a quorum",
+                "nothing can be changed, and lost tasks are not replaced; running tasks keep running",
+                "restore the other managers; if they are permanently lost: swarmnet init --force-new-cluster on "
+                + "one manager");
         if (!group.HasLeader)
-            return new Finding(Severity.Error, "quorum", $"{what}none of them leads",
-                "nothing can be changed until one is elected",
-                "wait some seconds; if it stays so, see that all managers reach each other in both directions");
+            return new Finding(Severity.Error, "quorum", $"{what}there is no leader",
+                "nothing can be changed until a leader is elected",
+                "wait a few seconds; if this persists, check that all managers can reach each other in both "
+                + "directions");
         what += margin == 0 ? "none may fail" : $"{margin} may fail";
         if (margin > 0 && group.Reachable == group.Voters)
             return new Finding(Severity.Ok, "quorum", what);
         return new Finding(Severity.Warn, "quorum", what,
-            margin > 0 ? "fewer may fail than with all of them" : "the next failure stops every change of the cluster",
-            group.Voters < 3 ? "have three managers or five: swarmnet join-token manager"
-            : "bring the missing managers back, or remove them and make others");
+            margin > 0 ? "fault tolerance is reduced" : "the next failure blocks all cluster changes",
+            group.Voters < 3 ? "run three or five managers: swarmnet join-token manager"
+            : "bring the missing managers back, or remove them and add new ones");
     }
 
     private static Finding OfLoss(string lost) => new(Severity.Error, "log", $"this manager lost data: {lost}",
-        "it does not vote any more, so that nothing acknowledged is lost",
-        "remove it from the group and join it again: swarmnet leave --force, then swarmnet join");
+        "this manager no longer votes, so that no acknowledged change is lost",
+        "remove this manager from the cluster and rejoin: swarmnet leave --force, then swarmnet join");
 
     private static Finding OfPeer(PeerFacts peer)
     {
         if (!peer.IsReachable)
-            return new Finding(Severity.Error, "link", $"the manager at {peer.Address} is not reached from here"
+            return new Finding(Severity.Error, "link", $"the manager at {peer.Address} is unreachable from this host"
                 + (peer.Problem.Length > 0 ? $": {peer.Problem}" : ""),
-                "one of the group's managers counts as failed",
-                "see that its daemon runs and that its port is open to this host");
+                "that manager counts as failed",
+                "check that its daemon is running and that its port is open to this host");
         return peer.Answer is { ReachesUs: false }
             ? new Finding(Severity.Error, "link",
-                $"the manager at {peer.Address} is reached, but does not reach this one",
-                "it cannot vote for this manager, nor follow it",
-                "open this host's cluster port to it, and see that the address this manager advertises is right")
+                $"the manager at {peer.Address} is reachable, but cannot reach this manager",
+                "that manager cannot vote for this manager or follow it as leader",
+                "open this host's cluster port to that manager, and check this manager's advertised address")
             : new Finding(Severity.Ok, "link", peer.Answer is null
-                ? $"the manager at {peer.Address} is reached"
-                : $"the manager at {peer.Address} is reached, and reaches this one");
+                ? $"the manager at {peer.Address} is reachable"
+                : $"the manager at {peer.Address} is reachable, and can reach this manager");
     }
 
     private static Finding OfClock(string address, PeerAnswer answer)
@@ -66,12 +68,13 @@ internal static class GroupDiagnosis
         var surely = answer.Ahead.Duration() - (answer.RoundTrip / 2);
         var direction = answer.Ahead > TimeSpan.Zero ? "ahead of" : "behind";
         if (surely < SmallSkew)
-            return new Finding(Severity.Ok, "clock", $"the clock of {address} agrees with this one");
+            return new Finding(Severity.Ok, "clock", $"the clock of {address} is in sync with this host's");
         return new Finding(surely < LargeSkew ? Severity.Warn : Severity.Error, "clock",
             string.Create(CultureInfo.InvariantCulture,
-                $"the clock of {address} is {answer.Ahead.Duration().TotalSeconds:0.0} s {direction} this one"),
-            "delays of restarts and times shown are wrong by as much, and certificates may count too early or too long",
-            "let both hosts follow a time server (chrony, systemd-timesyncd)");
+                $"the clock of {address} is {answer.Ahead.Duration().TotalSeconds:0.0} s {direction} this host's"),
+            "restart delays and displayed times are off by that amount, and certificates may be accepted too early or "
+            + "for too long",
+            "synchronize both hosts with a time server (chrony, systemd-timesyncd)");
     }
 
     private static string Managers(int count) => count == 1 ? "1 manager" : $"{count} managers";

@@ -41,12 +41,12 @@ internal static class NetworkDiagnosis
             .Sum(subnet => SubnetsIn(subnet, spec.SubnetSize));
         var percent = Percent(used, all);
         var what = string.Create(CultureInfo.InvariantCulture,
-            $"networks have {used} of the {all} subnets of {string.Join(", ", pools)}");
+            $"networks use {used} of the {all} subnets of {string.Join(", ", pools)}");
         return percent < NearlyFullPercent
             ? new Finding(Severity.Ok, "addresses", what)
             : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses", what,
-                percent < FullPercent ? "soon no network can be made" : "no network can be made without a --subnet",
-                "remove networks that nobody needs (swarmnet network prune), or choose subnets outside with --subnet");
+                percent < FullPercent ? "the address pool is almost full" : "no network can be created without --subnet",
+                "remove unused networks (swarmnet network prune), or choose subnets outside the pool with --subnet");
     }
 
     /// <summary>Null while there are enough.</summary>
@@ -59,8 +59,9 @@ internal static class NetworkDiagnosis
             ? null
             : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses",
                 string.Create(CultureInfo.InvariantCulture,
-                    $"services and tasks have {used} of the {all} addresses of network {network.Spec.Name}"),
-                percent < FullPercent ? "soon its services get no new tasks" : "its services get no new tasks",
+                    $"services and tasks use {used} of the {all} addresses of network {network.Spec.Name}"),
+                percent < FullPercent ? "its services will soon be unable to start new tasks"
+                    : "its services cannot start new tasks",
                 NetworkGrowth.RemedyFor(state, network));
     }
 
@@ -86,26 +87,28 @@ internal static class NetworkDiagnosis
         foreach (var node in nodes.Where(
             node => node.Description.Networking is { Error.Length: > 0 } && node.Id != examined))
             yield return new Finding(Severity.Error, "networks",
-                $"node {node.Description.Hostname} can carry no networks: {node.Description.Networking!.Error}",
-                "it gets no tasks that are on one, and its published ports lead nowhere", "see to that on the node");
+                $"networking is unavailable on node {node.Description.Hostname}: {node.Description.Networking!.Error}",
+                "the node gets no tasks that use a network, and its published ports reach no tasks",
+                "fix the reported problem on the node");
         foreach (var node in nodes.Where(node => node.Description.Networking is { TakenPorts.IsEmpty: false }))
             yield return new Finding(Severity.Warn, "ports",
-                $"published ports that lead to no task on node {node.Description.Hostname}: "
+                $"published ports that are not forwarded to tasks on node {node.Description.Hostname}: "
                 + string.Join(", ", node.Description.Networking!.TakenPorts.Take(MostNamed)),
-                "whoever asks there reaches another program, or nobody",
-                "end that program there, or publish another port");
+                "connections to these ports on that node reach another program, or fail",
+                "stop the program that uses the port on that node, or publish another port");
         var older = nodes.Where(node => node.Description.Networking is null).ToArray();
         if (older.Length > 0)
             yield return new Finding(Severity.Warn, "networks",
-                $"a version of swarmnet that knows no networks runs on {Names(older)}",
-                "no task that is on one goes there, and published ports lead nowhere there", "upgrade swarmnet there");
+                $"a version of swarmnet without network support runs on {Names(older)}",
+                "such nodes get no tasks that use a network, and their published ports reach no tasks",
+                "upgrade swarmnet on each listed node");
         var encrypted = state.Networks.Values.Where(network => network.Spec.IsEncrypted).ToArray();
         var open = OpenNodes.Of(state);
         if (encrypted.Length > 0 && open.Length > 0)
             yield return new Finding(Severity.Error, "encryption",
                 $"{OpenNodes.Describe(open)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
                     ", ", encrypted.Take(MostNamed).Select(network => network.Spec.Name))} must be encrypted",
-                "tasks on such a network wait until every node can", OpenNodes.Remedy);
+                "tasks on such a network wait until every node can encrypt", OpenNodes.Remedy);
     }
 
     /// <summary>A block that is smaller than a subnet takes a whole one: nobody else gets the rest of it.</summary>

@@ -41,7 +41,7 @@ internal static class EventStream
     {
         Id = "swarmnet",
         Attributes = StringMap.Empty.Add("message", string.Create(CultureInfo.InvariantCulture,
-            $"events until {from.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} are not kept any more")),
+            $"events until {from.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} are no longer retained")),
     }, place: null);
 
     private static EventDto Write(string type, string action, DateTimeOffset at, EventActorDto actor, string? place) =>

@@ -27,10 +27,10 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
     {
         "" or "strong" => false,
         "stale" when IsRead(http) => true,
-        "stale" => throw ApiException.Bad("consistency: 'stale' is for reads: a change is always decided on the newest "
-            + "state. Leave it out"),
-        var other => throw ApiException.Bad($"consistency: '{other}' is not known: give 'strong', which is the default "
-            + "and asks the managers' leader, or 'stale', which answers from what this manager has"),
+        "stale" => throw ApiException.Bad("consistency: 'stale' is only valid for reads, because changes always use "
+            + "the latest state. Omit the parameter"),
+        var other => throw ApiException.Bad($"consistency: unknown value '{other}': use 'strong' (the default), which "
+            + "checks with the leader, or 'stale', which reads this manager's local state"),
     };
 
     private static bool IsRead(HttpContext http) => HttpMethods.IsGet(http.Request.Method)

@@ -29,7 +29,7 @@ internal sealed class ListFilters
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw ApiException.Bad("invalid filters: need JSON as {\"key\":{\"value\":true}}");
+            throw ApiException.Bad("invalid filters: expected JSON such as {\"key\":{\"value\":true}}");
         }
         return filters.Known(known);
     }
@@ -43,7 +43,7 @@ internal sealed class ListFilters
         {
             var equals = pair.IndexOf('=', StringComparison.Ordinal);
             if (equals < 0)
-                throw ApiException.Bad($"invalid filter '{pair}': need KEY=VALUE, as service=web");
+                throw ApiException.Bad($"invalid filter '{pair}': expected KEY=VALUE, such as service=web");
             if (!filters._values.TryGetValue(pair[..equals], out var values))
                 filters._values[pair[..equals]] = values = [];
             values.Add(pair[(equals + 1)..]);

@@ -22,7 +22,7 @@ internal static class QueryArguments
         return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
-            : throw ApiException.Bad($"invalid value for {name}: '{text}' is no unix time in seconds");
+            : throw ApiException.Bad($"invalid value for {name}: '{text}' is not a Unix timestamp in seconds");
     }
 
     /// <summary>Of an event; null when nothing is said.</summary>
@@ -30,7 +30,8 @@ internal static class QueryArguments
     {
         var text = http.Argument(name);
         return text.Length == 0 ? null : EventPlace.TryParse(text)
-            ?? throw ApiException.Bad($"{name}: '{text}' is no place of an event: need one like 48123-0");
+            ?? throw ApiException.Bad(
+                $"{name}: '{text}' is not a valid event cursor: expected a value such as 48123-0");
     }
 
     /// <param name="kind">what has the number, for the message</param>
@@ -42,7 +43,7 @@ internal static class QueryArguments
             return null;
         return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw ApiException.Bad($"{name}: '{text}' is no number of a {kind}");
+            : throw ApiException.Bad($"{name}: '{text}' is not a valid {kind} number");
     }
 
     public static string RouteText(this HttpContext http, string name) => (string?)http.Request.RouteValues[name] ?? "";
@@ -53,7 +54,7 @@ internal static class QueryArguments
         var text = http.Argument("version");
         return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version)
             ? version
-            : throw ApiException.Bad($"invalid {kind} version '{text}': a number is needed, the Version.Index of the "
-                + $"{kind} as last read");
+            : throw ApiException.Bad(
+                $"invalid {kind} version '{text}': expected a number, the Version.Index of the {kind} as last read");
     }
 }

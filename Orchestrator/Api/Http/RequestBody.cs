@@ -53,7 +53,7 @@ internal static class RequestBody
         try
         {
             var value = JsonSerializer.Deserialize(ref json, type)
-                ?? throw ApiException.Bad("invalid JSON: the body is null where an object is needed");
+                ?? throw ApiException.Bad("invalid JSON: the body must be an object, not null");
             json.Read(); // throws when more than white space follows
             return value;
         }
@@ -72,8 +72,8 @@ internal static class RequestBody
         if (malformed)
             return where.Length > 0 ? $"invalid JSON in {where} ({place})" : $"invalid JSON ({place})";
         return where.Length > 0
-            ? $"invalid JSON: {where} has a value of the wrong type or out of its range, or is given twice ({place})"
-            : $"invalid JSON: an object is needed ({place})";
+            ? $"invalid JSON: {where} has a value of the wrong type or out of range, or is given twice ({place})"
+            : $"invalid JSON: expected an object ({place})";
     }
 
     private static ApiException TooLarge() => new(

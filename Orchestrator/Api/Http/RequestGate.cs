@@ -93,7 +93,7 @@ internal sealed partial class RequestGate(
     [LoggerMessage(Level = LogLevel.Error, Message = "{Method} {Path} failed")]
     private partial void LogFailed(Exception error, string method, PathString path);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Method} {Path} failed when half of the answer was sent")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Method} {Path} failed after part of the response was sent")]
     private partial void LogCutOff(Exception error, string method, PathString path);
 }
 

@@ -26,13 +26,13 @@ internal sealed class ImageEndpoints(ApiContext context)
     private async Task FindAsync(HttpContext http)
     {
         if (!context.RequireManager().Store.Current.Nodes.Values.Any(node => node.Description.RunsImages))
-            throw ApiException.NotImplemented("the nodes of this cluster run programs of their own, not images");
+            throw ApiException.NotImplemented("the nodes of this cluster run plain processes, not images");
         var name = http.RouteText("name");
         if (!name.EndsWith(Suffix, StringComparison.Ordinal))
             throw ApiException.Missing("page not found");
         if (!ImageName.TryParse(name[..^Suffix.Length], out var image))
-            throw ApiException.Bad($"invalid reference format: '{name[..^Suffix.Length]}' is no name of an image that "
-                + "a registry could have");
+            throw ApiException.Bad(
+                $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
         var found = await AskAsync(() =>
             context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto
@@ -57,7 +57,7 @@ internal sealed class ImageEndpoints(ApiContext context)
             ? ImageName.DockerHub
             : RegistryCredentials.HostOf(credentials.Server);
         if (!ImageName.IsRegistry(registry))
-            throw ApiException.Bad($"serveraddress: '{registry}' is no host of a registry");
+            throw ApiException.Bad($"serveraddress: '{registry}' is not a valid registry host");
         await AskAsync(async () =>
         {
             await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);

@@ -26,6 +26,6 @@ internal static class RegistryHeader
     /// <exception cref="ApiException">it cannot be read</exception>
     public static RegistryCredentials? Credentials(HttpContext http) => Text(http) is { Length: > 0 } header
         ? RegistryCredentials.Read(header) ?? throw ApiException.Bad(
-            "X-Registry-Auth cannot be read: it is to be JSON in base64, with username, password and serveraddress")
+            "X-Registry-Auth cannot be read: expected base64-encoded JSON with username, password and serveraddress")
         : null;
 }

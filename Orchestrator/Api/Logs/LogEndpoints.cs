@@ -49,7 +49,7 @@ internal sealed class LogEndpoints(ApiContext context)
         var options = LogRequestReader.Options(http);
         var log = new ServiceLog(manager, services, options) { Only = http.Argument("task") };
         if (!options.Follow && !log.HasTasks)
-            throw ApiException.Missing($"no task here has the slot, the node, or the beginning of an id: {log.Only}");
+            throw ApiException.Missing($"no task matches this slot, node or ID prefix: {log.Only}");
         return Response(http, manager, tty, options).SendAsync(log.ReadAsync(ct), ct);
     }
 
@@ -67,7 +67,7 @@ internal sealed class LogEndpoints(ApiContext context)
         var shape = new LogShape(!tty, http.Flag("timestamps"), http.Flag("details"));
         var search = LogSearch.Of(http);
         return tty && search is not null
-            ? throw ApiException.Bad("this log is the output of a terminal (--tty), which has no lines to search in")
+            ? throw ApiException.Bad("cannot search this log: terminal output (--tty) is not split into lines")
             : new LogResponse(http, manager.Store, shape, search, options.Follow);
     }
 }

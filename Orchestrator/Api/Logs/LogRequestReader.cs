@@ -42,7 +42,7 @@ internal static class LogRequestReader
             && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds();
         return valid
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
-            : throw Failed($"invalid value for since: '{text}' is no unix time in seconds");
+            : throw Failed($"invalid value for since: '{text}' is not a Unix timestamp in seconds");
     }
 
     /// <summary>Docker answers 500 to these.</summary>

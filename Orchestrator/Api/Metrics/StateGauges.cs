@@ -26,22 +26,24 @@ internal static class StateGauges
         Count("swarm_manager_configs_total", "The number of configs in the cluster object store",
             state => state.Configs.Count);
 
-        Add("swarmnet_node_ready", "Whether the managers hear of the node", NodesByName);
+        Add("swarmnet_node_ready", "Whether the managers receive the node's heartbeats", NodesByName);
         var services = new ServiceCounts();
-        Add("swarmnet_service_tasks", "Tasks of the service by their state, ended ones that are kept too",
+        Add("swarmnet_service_tasks", "Tasks of the service by state, including finished tasks in the history",
             state => services.Of(state).SelectMany(TasksByState));
-        Add("swarmnet_service_wanted_tasks", "Tasks of the service that should run; jobs have none",
+        Add("swarmnet_service_wanted_tasks", "Desired number of tasks of the service; not reported for jobs",
             state => OfEach(services.Of(state), service => service.Wanted));
-        Add("swarmnet_service_running_tasks", "Tasks of the service that run and are to go on",
+        Add("swarmnet_service_running_tasks", "Running tasks of the service that are meant to keep running",
             state => OfEach(services.Of(state), service => service.Running));
-        Add("swarmnet_service_failures", "Failures in a row of the task of the service that has most of them",
+        Add("swarmnet_service_failures", "Highest number of consecutive failures among the service's tasks",
             state => OfEach(services.Of(state), service => service.Failures));
         Add("swarmnet_service_update", "1 for the state of the service's last update", Updates);
-        Count("swarmnet_unplaced_tasks", "Tasks that wait for a node", state => state.UnplacedTasks.Count());
-        Count("swarmnet_raft_applied_index", "Changes of the log that the state here has", state => (long)state.Index);
+        Count("swarmnet_unplaced_tasks",
+            "Tasks waiting to be assigned to a node", state => state.UnplacedTasks.Count());
+        Count("swarmnet_raft_applied_index",
+            "Index of the last Raft log entry applied on this manager", state => (long)state.Index);
         meter.CreateObservableGauge("swarmnet_managers_spare",
             () => context.Manager is { } manager ? [new Measurement<long>(manager.Group.Status.Margin)] : None,
-            null, "Managers that may still be lost; negative: nothing can be decided");
+            null, "Managers that can fail without loss of quorum; negative if quorum is lost");
 
         void Count(string name, string help, Func<StateSnapshot, long> count) =>
             Add(name, help, state => [new(count(state))]);

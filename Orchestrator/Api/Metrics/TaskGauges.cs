@@ -18,13 +18,14 @@ internal sealed class TaskGauges
         meter.CreateObservableCounter("swarmnet_task_cpu_seconds_total",
             () => Each<double>(stats => stats.CpuNanoseconds / Second), null, "CPU time that the task has used");
         Add("swarmnet_task_memory_bytes", "Memory in use, without file cache", stats => stats.MemoryBytes);
-        Add("swarmnet_task_memory_limit_bytes", "Memory that the task may use; none without a limit",
+        Add("swarmnet_task_memory_limit_bytes", "Memory limit of the task; not reported without a limit",
             stats => stats.MemoryLimitBytes > 0 ? stats.MemoryLimitBytes : null);
         Add("swarmnet_task_processes", "Processes of the task", stats => stats.Pids);
-        Sum("swarmnet_task_read_bytes_total", "Read from disks", stats => stats.Disk?.In);
-        Sum("swarmnet_task_written_bytes_total", "Written to disks", stats => stats.Disk?.Out);
-        Sum("swarmnet_task_received_bytes_total", "Received on the task's own networks", stats => stats.Network?.In);
-        Sum("swarmnet_task_sent_bytes_total", "Sent on the task's own networks", stats => stats.Network?.Out);
+        Sum("swarmnet_task_read_bytes_total", "Bytes read from disk by the task", stats => stats.Disk?.In);
+        Sum("swarmnet_task_written_bytes_total", "Bytes written to disk by the task", stats => stats.Disk?.Out);
+        Sum("swarmnet_task_received_bytes_total",
+            "Bytes received on the task's own networks", stats => stats.Network?.In);
+        Sum("swarmnet_task_sent_bytes_total", "Bytes sent on the task's own networks", stats => stats.Network?.Out);
 
         void Add(string name, string help, Func<ContainerStats, long?> read) =>
             meter.CreateObservableGauge(name, () => Each(read), null, help);

@@ -118,7 +118,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     }
 
     private static ApiException NoContainers(HttpContext http, string verb) => ApiException.NotImplemented(
-        $"containers belong to the engine of their node, and swarmnet runs tasks of services only. Ask the engine: "
-        + $"docker -H unix:///var/run/docker.sock network {verb} {http.RouteText("id")} CONTAINER; a network of the "
-        + "cluster takes containers if it was created with --attachable");
+        $"swarmnet manages only service tasks; containers are managed by their node's engine. Use the engine: "
+        + $"docker -H unix:///var/run/docker.sock network {verb} {http.RouteText("id")} CONTAINER; containers can "
+        + "attach to a cluster network if it was created with --attachable");
 }

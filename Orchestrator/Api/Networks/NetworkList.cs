@@ -44,7 +44,7 @@ internal static class NetworkList
     {
         "builtin" => NodeNetworks.Has(network.Name),
         "custom" => !NodeNetworks.Has(network.Name),
-        _ => throw ApiException.Bad($"Invalid filter 'type={type}': need builtin or custom"),
+        _ => throw ApiException.Bad($"Invalid filter 'type={type}': expected builtin or custom"),
     };
 
     private static bool IsUnused(StateSnapshot? state, NetworkDto network) =>
@@ -54,6 +54,6 @@ internal static class NetworkList
     {
         "1" or "true" => true,
         "0" or "false" => false,
-        _ => throw ApiException.Bad($"Invalid filter 'dangling={text}': need true or false"),
+        _ => throw ApiException.Bad($"Invalid filter 'dangling={text}': expected true or false"),
     };
 }

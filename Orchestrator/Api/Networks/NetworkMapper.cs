@@ -141,24 +141,25 @@ internal static class NetworkMapper
     private static void RefuseUnavailable(NetworkCreateDto dto)
     {
         if (dto.ConfigOnly)
-            throw ApiException.NotImplemented("ConfigOnly: a configuration is kept by the engine of each node: create "
-                + "it there (docker network create --config-only), and name it here with ConfigFrom");
+            throw ApiException.NotImplemented("ConfigOnly: config-only networks are stored by each node's engine: "
+                + "create one on each node (docker network create --config-only), and reference it with ConfigFrom");
         if (dto.EnableIpv4 == false)
             throw ApiException.NotImplemented("EnableIPv4: networks without IPv4 are not available");
         if (dto.Ipam?.Driver is not (null or "" or DefaultIpam))
-            throw ApiException.NotImplemented($"IPAM.Driver: '{dto.Ipam.Driver}' is not available: the managers give "
-                + $"addresses themselves, which is the driver '{DefaultIpam}'");
+            throw ApiException.NotImplemented($"IPAM.Driver: '{dto.Ipam.Driver}' is not available: the managers assign "
+                + $"addresses themselves, with the driver '{DefaultIpam}'");
         if (dto.Ipam?.Options is { Count: > 0 })
             throw ApiException.Bad($"IPAM.Options: the driver '{DefaultIpam}' has no options");
         if (dto.Scope is not (null or "" or PredefinedNetworks.SwarmScope or PredefinedNetworks.LocalScope))
-            throw ApiException.Bad($"Scope: unknown value '{dto.Scope}', need {PredefinedNetworks.SwarmScope}");
+            throw ApiException.Bad($"Scope: unknown value '{dto.Scope}', expected {PredefinedNetworks.SwarmScope}");
         if (IsOverlay(dto) && dto.Scope == PredefinedNetworks.LocalScope)
-            throw ApiException.Bad("Scope: an overlay network spans all nodes: leave the scope out, or say "
+            throw ApiException.Bad("Scope: an overlay network spans all nodes: omit the scope, or set it to "
                 + PredefinedNetworks.SwarmScope);
         if (IsOfOneEngine(dto))
-            throw ApiException.Bad($"Driver: a network of driver '{dto.Driver}' belongs to the engine of one node: "
-                + "create it there (docker -H unix:///var/run/docker.sock network create). For one that spans the "
-                + "nodes use --driver overlay; for one that each node's engine makes for services, --scope swarm");
+            throw ApiException.Bad($"Driver: a network with driver '{dto.Driver}' is local to one node's engine: "
+                + "create it on that node (docker -H unix:///var/run/docker.sock network create). Use --driver overlay "
+                + "for a network that spans nodes, or --scope swarm for a network that each node's engine creates for "
+                + "services");
     }
 
     /// <summary>What it got, with what was asked for beside that.</summary>

@@ -17,7 +17,8 @@ internal static class NetworkValidator
     public static void Check(NetworkSpec spec)
     {
         if (NodeNetworks.Has(spec.Name) || spec.Name == "default")
-            throw ApiException.Conflict($"network with name {spec.Name} already exists: every node has one of its own");
+            throw ApiException.Conflict(
+                $"network with name {spec.Name} already exists: it is predefined on every node");
         SpecValidator.Name(spec.Name);
         Texts.Labels("Labels", spec.Labels);
         Texts.Labels("Options", spec.Options);
@@ -25,7 +26,8 @@ internal static class NetworkValidator
         if (spec is { Ingress: true, Attachable: true })
             throw ApiException.Bad("Ingress: an ingress network cannot be attachable");
         if (spec is { Ingress: true, Internal: true })
-            throw ApiException.Bad("Ingress: an ingress network cannot be internal: clients come in through it");
+            throw ApiException.Bad(
+                "Ingress: an ingress network cannot be internal: it carries traffic from external clients");
     }
 
     private static void Driver(NetworkSpec spec)
@@ -37,17 +39,17 @@ internal static class NetworkValidator
         if (spec.Driver == NetworkSpec.Overlay)
         {
             if (spec.ConfigFrom.Length > 0)
-                throw ApiException.Bad("ConfigFrom: an overlay network has its settings from the cluster: ConfigFrom "
-                    + "is for networks of the nodes' engines, as --scope swarm --driver macvlan");
+                throw ApiException.Bad("ConfigFrom: an overlay network gets its settings from the cluster: ConfigFrom "
+                    + "is only for node-local networks, such as --scope swarm --driver macvlan");
             return;
         }
         if (spec.Ingress)
             throw ApiException.Bad(
-                $"Ingress: an ingress network has the driver {NetworkSpec.Overlay}, not {spec.Driver}");
+                $"Ingress: an ingress network must use the driver {NetworkSpec.Overlay}, not {spec.Driver}");
         if (spec.Ipv6 || !spec.Pools.IsEmpty)
-            throw ApiException.Bad($"IPAM.Config: addresses of a network of driver '{spec.Driver}' are given by each "
-                + "node's engine: make a configuration there (docker network create --config-only --subnet …), and "
-                + "name it with ConfigFrom");
+            throw ApiException.Bad($"IPAM.Config: with driver '{spec.Driver}', each node's engine assigns the "
+                + "addresses: create a config-only network on each node "
+                + "(docker network create --config-only --subnet …), and reference it with ConfigFrom");
         if (spec.ConfigFrom.Length > 0)
             Texts.Word("ConfigFrom.Network", spec.ConfigFrom);
     }

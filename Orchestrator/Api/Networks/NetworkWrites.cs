@@ -64,7 +64,8 @@ internal static class NetworkWrites
             throw ApiException.Conflict($"network with name {spec.Name} already exists");
         if (spec.Ingress && state.Networks.Values.FirstOrDefault(network => network.Spec.Ingress) is { } ingress)
             throw ApiException.Conflict($"ingress network ({ingress.Id}) is already present: {ingress.Spec.Name}. "
-                + "Remove it first; it may go while no service publishes ports on every node", ErrorCodes.InUse);
+                + "Remove it first; that is possible while no service publishes ports through the routing mesh",
+                ErrorCodes.InUse);
     }
 
     /// <summary>Completes when no task that is to stop holds the network, or when waiting is of no use.</summary>
@@ -108,7 +109,8 @@ internal static class NetworkWrites
         if (network.Spec.Ingress
             && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publishes)
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
-                + $"{Name(publishes)} depends on it: it publishes ports on every node", ErrorCodes.InUse);
+                + $"{Name(publishes)} depends on it: the service publishes ports through the routing mesh",
+                ErrorCodes.InUse);
         var users = NetworkUsers.Of(state, network.Id);
         var lost = users.Tasks.Where(task => IsLeaving(state, task) && IsLost(state, task)).ToArray();
         string[] inUse =

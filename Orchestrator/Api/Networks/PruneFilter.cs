@@ -33,8 +33,8 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
         const DateTimeStyles utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
         return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, utc, out var moment)
             ? moment
-            : throw ApiException.Bad($"Invalid filter 'until={text}': need an age like 24h, unix seconds, or a time "
-                + "like 2026-11-20T17:00:00Z");
+            : throw ApiException.Bad($"Invalid filter 'until={text}': expected a duration such as 24h, a Unix "
+                + "timestamp, or a time such as 2026-11-20T17:00:00Z");
     }
 
     private static TimeSpan? Age(string text)

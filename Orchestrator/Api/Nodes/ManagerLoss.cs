@@ -27,12 +27,12 @@ internal static class ManagerLoss
     private static void RequireQuorum(Node node, RemainingVoters left, bool force)
     {
         if (left.All == 0)
-            throw ApiException.Bad($"{NodeRefusals.LastToDemote}: the others have no vote yet. Wait until they have "
-                + "caught up: node ls shows them as managers");
+            throw ApiException.Bad($"{NodeRefusals.LastToDemote}: the other managers cannot vote yet. Wait until they "
+                + "have caught up and node ls shows them as managers");
         if (left.Margin < 0 && !force)
             throw ApiException.Bad("can't remove member from the raft: this would result in a loss of quorum: without "
-                + $"node {node.Id}, {left.Reachable} of the {left.All} managers that are left can be reached, and "
-                + $"{left.Needed} are needed to decide anything. Bring managers back first, or demote one that is "
-                + "away; swarmnet node demote --force only if those who are away never come back");
+                + $"node {node.Id}, {left.Reachable} of the {left.All} remaining managers are reachable, and "
+                + $"{left.Needed} are needed for a quorum. Bring managers back first, or demote an unreachable one; "
+                + "use swarmnet node demote --force only if the unreachable managers will never return");
     }
 }

@@ -73,9 +73,10 @@ internal static class NodeWrites
         if (node.Status.State == NodeState.Unknown && running.Length > 0)
             throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
         if (running.FirstOrDefault(task => NodeFitness.MayRunOn(state, task)) is { } exclusive)
-            throw ApiException.Bad($"node {node.Id} may still run {state.NameOf(exclusive)}, which is exclusive. "
-                + (node.Status.HasNoDaemon ? "Start its daemon" : "Wait until the node has stopped it")
-                + ", or use --force when the host is surely off");
+            throw ApiException.Bad(
+                $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "
+                + (node.Status.HasNoDaemon ? "Start its daemon" : "Wait until the node has stopped the task")
+                + ", or use --force if you are sure that the host is powered off");
     }
 
     private static void RequireMayGo(Node node, GroupStatus group, bool force)

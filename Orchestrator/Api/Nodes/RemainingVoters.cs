@@ -10,10 +10,10 @@ internal readonly record struct RemainingVoters(int All, int Reachable)
     public int Margin => Reachable - Needed;
 
     /// <summary>A sentence on how many are left and how many of them may fail.</summary>
-    public string Text => $"{All} {(All == 1 ? "manager is" : "managers are")} left then, {Reachable} reachable: "
+    public string Text => $"{All} {(All == 1 ? "manager" : "managers")} would remain, {Reachable} reachable: "
         + Margin switch
         {
-            < 0 => $"{Needed} are needed to decide anything",
+            < 0 => $"{Needed} are needed for a quorum",
             0 => "none may fail",
             _ => $"{Margin} may fail",
         } + ". ";

@@ -148,7 +148,7 @@ internal static class ExplainMapper
             {
                 Filter = refuses.Filter, Detail = refuses.Detail, Remedy = refuses.Remedy,
             },
-            _ => throw new InvariantException($"no verdict: {verdict}"),
+            _ => throw new InvariantException($"unknown verdict: {verdict}"),
         };
     }
 

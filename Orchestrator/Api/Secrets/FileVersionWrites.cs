@@ -29,9 +29,9 @@ internal static class FileVersionWrites
         var name = versions[0].Name;
         if (number is not { } asked)
             return versions.ElementAtOrDefault(1)
-                ?? throw ApiException.Bad($"{kind.Name} {name} has no version before this one");
+                ?? throw ApiException.Bad($"{kind.Name} {name} has no previous version");
         return versions.FirstOrDefault(file => file.Number == asked) ?? throw ApiException.Missing(
-            $"{kind.Name} {name} has no version {asked} any more: see swarmnet {kind.Name} history {name}");
+            $"{kind.Name} {name} has no stored version {asked}: see swarmnet {kind.Name} history {name}");
     }
 
     /// <param name="wantedOf">from all versions, newest first</param>

@@ -17,9 +17,9 @@ internal static class TaskFileMapper
     {
         if (!string.IsNullOrEmpty(dto.Driver?.Name))
             throw ApiException.NotImplemented(
-                $"Driver: a {kind.Name} whose data a plugin has ('{dto.Driver.Name}') is not available yet");
+                $"Driver: a {kind.Name} provided by a plugin ('{dto.Driver.Name}') is not available yet");
         if (dto.Templating?.Name is not (null or "" or Templates))
-            throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', need {Templates}");
+            throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', expected {Templates}");
         return kind.New(id, dto.Name ?? "") with
         {
             Labels = Wire.Texts(dto.Labels),
@@ -48,7 +48,7 @@ internal static class TaskFileMapper
     public static TaskFile ReadNext(FileKind kind, TaskFile present, TaskFileSpecDto dto)
     {
         if (dto.Name is { Length: > 0 } name && name != present.Name)
-            throw ApiException.Bad($"Name: all versions of {kind.Name} {present.Name} have its name, not '{name}'");
+            throw ApiException.Bad($"Name: a new version cannot rename {kind.Name} {present.Name} to '{name}'");
         var sent = Read(kind, present.Id, dto);
         return present with
         {

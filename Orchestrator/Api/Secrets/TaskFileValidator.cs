@@ -20,7 +20,7 @@ internal static class TaskFileValidator
             throw ApiException.Bad($"{kind.Name} data must be larger than 0 and less than {kind.Bytes} bytes");
         Texts.Labels("Labels", file.Labels);
         if (file.IsTemplate && ProblemOf(file.Data.Span) is { } problem)
-            throw ApiException.Bad($"{kind.Name} {file.Name} is no template: {problem}");
+            throw ApiException.Bad($"{kind.Name} {file.Name} is not a valid template: {problem}");
     }
 
     private static string? ProblemOf(ReadOnlySpan<byte> template) => Utf8.IsValid(template)

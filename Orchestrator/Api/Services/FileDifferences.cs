@@ -57,8 +57,8 @@ internal static class FileDifferences
             ?? (TaskFile?)state.Configs.GetValueOrDefault(one.Id.Value);
         string[] details =
         [
-            file is null ? "removed since" : Version(file),
-            one.IsPinned ? "does not follow" : "",
+            file is null ? "since removed" : Version(file),
+            one.IsPinned ? "pinned" : "",
             one.Target == one.Name ? "" : $"at {one.Target}",
             one.Mode == CommonMode ? "" : $"mode 0{Convert.ToString(one.Mode, 8)}",
             one.User is "" or "0" && one.Group is "" or "0" ? "" : $"owner {one.User}:{one.Group}",

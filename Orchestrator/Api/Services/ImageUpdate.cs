@@ -35,33 +35,33 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     }
 
     private static ApiException Gone(ServiceHook hook) =>
-        ApiException.Missing($"the service of hook {hook.Id} is gone");
+        ApiException.Missing($"the service of deploy webhook {hook.Id} no longer exists");
 
     private ImageName Wanted(ServiceSpec spec, string tag, string named)
     {
         var text = spec.Template.Container.Image;
         if (!manager.Store.Current.Nodes.Values.Any(node => node.Description.RunsImages)
             || !ImageName.TryParse(text, out var present))
-            throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is no image of a registry");
+            throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
         if (named.Length > 0)
             return Named(present, tag, named);
         if (tag.Length > 0)
             return ImageName.TryParse($"{present.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
                 ? tagged
-                : throw ApiException.Bad($"tag: '{tag}' is no tag of an image");
+                : throw ApiException.Bad($"tag: '{tag}' is not a valid image tag");
         return present.Tag.Length == 0 && present.Digest.Length > 0
-            ? throw ApiException.Conflict($"service {spec.Name} is fixed to {text}: say which tag it gets, ?tag=…")
+            ? throw ApiException.Conflict($"service {spec.Name} is pinned to {text}: specify a tag with ?tag=…")
             : present.WithoutDigest;
     }
 
     private static ImageName Named(ImageName present, string tag, string named)
     {
         if (tag.Length > 0)
-            throw ApiException.Bad("tag and image exclude each other");
+            throw ApiException.Bad("tag and image are mutually exclusive");
         if (!ImageName.TryParse(named, out var other))
-            throw ApiException.Bad($"image: '{named}' is no name of an image");
+            throw ApiException.Bad($"image: '{named}' is not a valid image name");
         return other.Registry == present.Registry && other.Path == present.Path ? other : throw ApiException.Bad(
-            $"image: '{named}' is not of {present.Name}, and this hook takes no other repository");
+            $"image: '{named}' is not in {present.Name}, the only repository that this webhook accepts");
     }
 
     /// <param name="mayStayOpen">
@@ -73,8 +73,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         // Images that somebody brings to the nodes have no digest of a registry by which they are found.
         var nodesHaveIt = ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (nodesHaveIt && !mayStayOpen)
-            throw ApiException.Conflict($"the nodes ask no registry for service {service.Spec.Name} (label "
-                + $"{ServiceOptions.Pull.Label}): say which tag it gets, ?tag=…");
+            throw ApiException.Conflict($"the nodes do not query a registry for service {service.Spec.Name} (label "
+                + $"{ServiceOptions.Pull.Label}): specify a tag with ?tag=…");
         if (nodesHaveIt || wanted.Digest.Length > 0)
             return new Resolved(wanted.Text);
         var header = RegistryCredentials.HeaderFor(wanted.Text, service.RegistryAuth);
@@ -96,12 +96,12 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         {
             return new Resolved(wanted.Text)
             {
-                Warning = $"{wanted.Text} is not pinned: {e.Message}. Each node asks for the tag itself",
+                Warning = $"{wanted.Text} is not pinned: {e.Message}. Each node resolves the tag itself",
             };
         }
         catch (RegistryException e)
         {
-            throw new ApiException(502, $"service {service.Spec.Name} stays as it is: {e.Message}");
+            throw new ApiException(502, $"service {service.Spec.Name} was not updated: {e.Message}");
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
 
     private async Task RollBackAsync(HttpContext http)
     {
-        var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: need the number of a revision");
+        var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
         await ServiceWrites.RollBackAsync(context.RequireManager(), Target(http), number, http.RequestAborted)
             .ThenEmptyAsync(http);
     }

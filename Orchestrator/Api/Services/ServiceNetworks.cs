@@ -23,7 +23,7 @@ internal static class ServiceNetworks
         ImmutableArray<NetworkAttachment> networks =
             [.. spec.Template.Networks.Select(one => one with { Network = IdOf(state, one.Network) })];
         if (networks.CountBy(one => one.Network).FirstOrDefault(count => count.Value > 1).Key is { } twice)
-            throw ApiException.Bad($"{Field}: network {NameOf(state, twice)} is named twice");
+            throw ApiException.Bad($"{Field}: network {NameOf(state, twice)} is specified twice");
         if (networks.FirstOrDefault(one => NodeNetworks.Has(one.Network)) is { } own)
             RequireAlone(own, networks, spec.Endpoint?.Ports ?? []);
         return spec with { Template = spec.Template with { Networks = networks } };
@@ -36,7 +36,7 @@ internal static class ServiceNetworks
         var network = OfCluster(state, target);
         return network.Spec.Ingress
             ? throw ApiException.Bad($"{Field}: Service cannot be explicitly attached to the ingress network "
-                + $"\"{network.Spec.Name}\": publish a port, and its tasks are on it")
+                + $"\"{network.Spec.Name}\": publish a port to attach its tasks automatically")
             : network.Id.Value;
     }
 
@@ -48,8 +48,8 @@ internal static class ServiceNetworks
         }
         catch (ApiException e) when (e.Status == StatusCodes.Status404NotFound)
         {
-            throw ApiException.Missing($"{e.Message} in the cluster; services are on networks that span its nodes, "
-                + $"which 'network create --driver {NetworkSpec.Overlay}' makes");
+            throw ApiException.Missing($"{e.Message} in the cluster; services need a cluster-wide network: create one "
+                + $"with 'network create --driver {NetworkSpec.Overlay}'");
         }
     }
 
@@ -58,18 +58,19 @@ internal static class ServiceNetworks
         NetworkAttachment own, ImmutableArray<NetworkAttachment> networks, ImmutableArray<PortConfig> ports)
     {
         if (networks.Length > 1)
-            throw ApiException.Bad($"{Field}: the network {own.Network} is every node's own, and goes with no other "
-                + "network: leave it out, or the others");
+            throw ApiException.Bad($"{Field}: the network {own.Network} is node-local and cannot be combined with "
+                + "other networks: remove either it or the other networks");
         if (!own.Aliases.IsEmpty)
-            throw ApiException.Bad($"{Field}: aliases are names on the cluster's networks, and {own.Network} is none");
+            throw ApiException.Bad($"{Field}: aliases require a cluster network, and {own.Network} is node-local");
         if (ports.FirstOrDefault(port => port.Mode == PublishMode.Ingress) is { } port)
-            throw ApiException.Bad($"EndpointSpec.Ports: port {port.Target} cannot be published on every node "
-                + $"(mode=ingress) for a task on the network {own.Network}, where other nodes do not reach it: "
-                + (own.Network == NodeNetworks.None ? "name another network" : "publish with mode=host, or leave the "
-                    + "network out"), ErrorCodes.IngressUnavailable);
+            throw ApiException.Bad($"EndpointSpec.Ports: port {port.Target} cannot be published through the routing "
+                + $"mesh (mode=ingress) for a task on the network {own.Network}, where other nodes cannot reach "
+                + "the task: "
+                + (own.Network == NodeNetworks.None ? "use another network"
+                    : "publish with mode=host, or omit the network"), ErrorCodes.IngressUnavailable);
         if (own.Network == NodeNetworks.None && !ports.IsEmpty)
-            throw ApiException.Bad("EndpointSpec.Ports: a task on the network none is reached by nobody: leave the "
-                + "ports out, or the network");
+            throw ApiException.Bad("EndpointSpec.Ports: a task on the network none is unreachable: remove either the "
+                + "ports or the network");
     }
 
     private static string NameOf(StateSnapshot state, string id) =>

@@ -30,7 +30,8 @@ internal static class ServiceWrites
         var service = New(manager, spec, "");
         var transaction = Transaction.Of([.. Creation(manager.Store.Current, service)]);
         var state = StateStore.After(manager.Store.Current, transaction, out var refusal);
-        Invariant.Require(refusal is null, $"nothing refuses a new service, but {refusal?.Kind} {refusal?.Subject}");
+        Invariant.Require(refusal is null,
+            $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
         return PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow());
     }
 
@@ -59,19 +60,19 @@ internal static class ServiceWrites
     private static void RequireLevel(ManagerContext manager, ServiceSpec spec)
     {
         if (spec.Mode.Kind != ModeKind.Replicated)
-            ClusterLevel.Require(manager, Formats.Lifecycle, "services with a task on each node, and jobs");
+            ClusterLevel.Require(manager, Formats.Lifecycle, "global services and jobs");
         OptionSupport.Require(manager, spec);
         if (spec.MatchesEitherDay)
             ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
         if (spec.Template.Container.NoNewPrivileges)
             ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
         if (!spec.Template.Networks.IsEmpty)
-            ClusterLevel.Require(manager, Formats.Networks, "networks of services");
+            ClusterLevel.Require(manager, Formats.Networks, "service networks");
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
-            ClusterLevel.Require(manager, Formats.Networks, "ports that are published on every node (mode=ingress)",
+            ClusterLevel.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
                 ErrorCodes.IngressUnavailable);
         if (spec.Template.Container.NamesFiles)
-            ClusterLevel.Require(manager, Formats.Secrets, "secrets and configs of services");
+            ClusterLevel.Require(manager, Formats.Secrets, "services with secrets or configs");
     }
 
     /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
@@ -139,7 +140,7 @@ internal static class ServiceWrites
         var state = manager.Store.Current;
         var changes = Following(state, old, Changed(old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
-            ?? throw ApiException.Unavailable($"{refusal?.Subject} was changed meanwhile: try again");
+            ?? throw ApiException.Unavailable($"{refusal?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);
     }
 
@@ -165,8 +166,8 @@ internal static class ServiceWrites
         DecideAsync(manager, target, (state, service, now) =>
             Revisions.Back(state, service, Revisions.AskedFor, now) is { IsEmpty: false } back
                 ? back
-                : throw ApiException.Conflict($"service {service.Spec.Name} has no way back: see swarmnet service "
-                    + $"history {service.Spec.Name}"), ct);
+                : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
+                    + $"swarmnet service history {service.Spec.Name}"), ct);
 
     /// <summary>What becomes of an update that is not through.</summary>
     private static Task DecideAsync(ManagerContext manager, ServiceVersion target,
@@ -178,7 +179,7 @@ internal static class ServiceWrites
                 throw ApiException.OutOfSequence();
             return service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: not null }
                 ? decide(state, service, manager.Time.GetUtcNow())
-                : throw ApiException.Conflict($"no update of service {service.Spec.Name} is under way or paused");
+                : throw ApiException.Conflict($"no update of service {service.Spec.Name} is in progress or paused");
         }, ct);
 
     public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
@@ -198,15 +199,15 @@ internal static class ServiceWrites
         StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now)
     {
         if (JobRuns.InTheWay(old, next.Spec) is { } run)
-            throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} goes on, and its label "
-                + $"{ServiceOptions.ScheduleOverlap.Label} forbids another beside it: wait for its end");
+            throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
+                + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckRing(next, state);
         return Revisions.Next(state, old, Connected(state, next, out var growth), begins, message, now).Concat(growth);
     }
 
     private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>
         state.Revision(service.Id, number) ?? throw ApiException.Missing(
-            $"service {service.Spec.Name} has no revision {number} any more: see swarmnet service history "
+            $"service {service.Spec.Name} has no stored revision {number}: see swarmnet service history "
             + service.Spec.Name);
 
     /// <summary>

@@ -108,8 +108,8 @@ internal static class ClusterMapper
         return double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
             && share is >= 0 and <= MostOvercommit
             ? share
-            : throw ApiException.Bad($"label {LabelNames.Overcommit}: need a number from 0 to {MostOvercommit}, 0.1 "
-                + "for a tenth more");
+            : throw ApiException.Bad($"label {LabelNames.Overcommit}: must be a number from 0 to {MostOvercommit}, "
+                + "such as 0.1 for 10% overcommit");
     }
 
     private static int? HistoryLimit(long? limit) => limit switch
@@ -117,7 +117,7 @@ internal static class ClusterMapper
         null => null,
         >= 0 and <= MaxTaskHistory => (int)limit.Value,
         _ => throw ApiException.Bad(
-            $"Orchestration.TaskHistoryRetentionLimit: need 0 to {MaxTaskHistory} old tasks for each slot"),
+            $"Orchestration.TaskHistoryRetentionLimit: must be 0 to {MaxTaskHistory} old tasks per slot"),
     };
 
     private static TimeSpan? HeartbeatPeriod(long nanoseconds)
@@ -129,7 +129,7 @@ internal static class ClusterMapper
         var period = Wire.Time(nanoseconds, "Dispatcher.HeartbeatPeriod");
         return period >= ShortestHeartbeat && period <= LongestHeartbeat
             ? period
-            : throw ApiException.Bad($"Dispatcher.HeartbeatPeriod: need {ShortestHeartbeat.TotalSeconds} to "
+            : throw ApiException.Bad($"Dispatcher.HeartbeatPeriod: must be {ShortestHeartbeat.TotalSeconds} to "
                 + $"{LongestHeartbeat.TotalSeconds} seconds");
     }
 

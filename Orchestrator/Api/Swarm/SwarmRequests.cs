@@ -30,7 +30,7 @@ internal static class SwarmRequests
     {
         var remotes = Wire.Texts(dto.RemoteAddrs);
         if (remotes.IsEmpty || remotes.Any(string.IsNullOrWhiteSpace))
-            throw ApiException.Bad("RemoteAddrs: need the address of at least one manager, IP:PORT");
+            throw ApiException.Bad("RemoteAddrs: at least one manager address (IP:PORT) is required");
         if (string.IsNullOrWhiteSpace(dto.JoinToken))
             throw new ApiException(500, "invalid join token");
         return new JoinCommand
@@ -51,11 +51,11 @@ internal static class SwarmRequests
             return "";
         if (text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '/') || text.Count(c => c == ':') == 1)
             throw ApiException.Bad($"DataPathAddr: '{text}' is neither an IP address nor an interface of this host; "
-                + "the port is set for the whole cluster, with DataPathPort at its init");
+                + "the port is set for the whole cluster, with DataPathPort at initialization");
         return IPAddress.TryParse(text, out var address)
             && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
-            ? throw ApiException.Bad($"DataPathAddr: must be a specific address or interface, not {text}: the other "
-                + "hosts send to it")
+            ? throw ApiException.Bad($"DataPathAddr: must be a specific address or interface, not {text}: other hosts "
+                + "send traffic to this address")
             : text;
     }
 

@@ -96,7 +96,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         if (!_writers.TryGetValue(task.ServiceId, out var writers))
             _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
         return writers.PredecessorOf(task) is { } old && (old.ServiceId != task.ServiceId || old.Place != task.Place)
-            ? $"waits for task {state.NameOf(old)}.{old.Id} to stop, which writes to the same mount"
+            ? $"waiting for task {state.NameOf(old)}.{old.Id} to stop, because it writes to the same mount"
             : null;
     }
 

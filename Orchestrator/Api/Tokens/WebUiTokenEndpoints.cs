@@ -43,9 +43,10 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     {
         var manager = context.RequireManager();
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
-        ClusterLevel.Require(manager, Formats.Secrets, "tokens for the page");
+        ClusterLevel.Require(manager, Formats.Secrets, "web UI tokens");
         var life = request.Seconds == 0 ? UsualLife : LifeOf(request.Seconds);
-        var page = context.Page ?? throw ApiException.Unavailable("the page is not served on this host: see --ui-addr");
+        var page = context.Page ?? throw ApiException.Unavailable(
+            "the web UI is not served on this host: see --ui-addr");
         var now = manager.Time.GetUtcNow();
         var token = AccessToken.Create(manager.Ids);
         var kept = new PageToken
@@ -61,7 +62,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
             PageToken[] ended = [.. state.PageTokens.Values.Where(one => one.ExpiresAt <= now)];
             return state.PageTokens.Count - ended.Length < MostTokens
                 ? [.. ended.Select(Change.Delete), Change.Create(kept)]
-                : throw ApiException.Conflict($"there are {MostTokens} tokens for the page already: revoke some");
+                : throw ApiException.Conflict($"the limit of {MostTokens} web UI tokens is reached: revoke some");
         }, http.RequestAborted);
         var dto = Write(kept);
         (dto.Address, dto.Fingerprint) = ($"{page.Address}#token={token.Reveal()}", page.Fingerprint());
@@ -74,14 +75,15 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         await context.RequireManager().UntilAcceptedAsync(
             state => state.PageTokens.TryGetValue(id, out var token)
                 ? [Change.Delete(token)]
-                : throw ApiException.Missing($"no token {id} opens the page"),
+                : throw ApiException.Missing($"web UI token {id} not found"),
             http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
     private static TimeSpan LifeOf(long seconds) => seconds > 0 && seconds <= LongestLife.TotalSeconds
         ? TimeSpan.FromSeconds(seconds)
-        : throw ApiException.Bad($"Seconds: a token lives from 1 second to {LongestLife.TotalDays:0} days");
+        : throw ApiException.Bad(
+            $"Seconds: a token's lifetime must be from 1 second to {LongestLife.TotalDays:0} days");
 
     private static PageTokenDto Write(PageToken token) => new()
     {

@@ -26,7 +26,7 @@ internal static class WebUiTokens
     /// <summary>Responds to a request without a valid token.</summary>
     public static Task RejectAsync(HttpContext http, ApiContext api) => api.Manager is null
         ? Respond.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable,
-            "this host is no manager at the moment: open the page of another one")
+            "this host is not currently a manager: open the web UI on a manager")
         : Respond.ErrorAsync(http, StatusCodes.Status401Unauthorized,
-            "the token of this page has ended or was revoked: run swarmnet ui on a manager");
+            "the web UI token has expired or was revoked: run swarmnet ui on a manager");
 }

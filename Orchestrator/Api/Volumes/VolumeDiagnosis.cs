@@ -20,7 +20,8 @@ internal static class VolumeDiagnosis
     private static IEnumerable<Finding> All(StateSnapshot state)
     {
         if (VolumeFailover.IsClusterDefault(state))
-            yield return new(Severity.Warn, Check, "volume failover is enabled, as in clusters of earlier versions",
+            yield return new(Severity.Warn, Check,
+                "volume failover is enabled, as in clusters created by earlier versions",
                 "when a node is down or drained, its tasks start on other nodes with empty or stale local volumes",
                 (state.Level < Formats.Volumes ? "upgrade all managers, then run " : "")
                 + "swarmnet update --volume-failover=false");
@@ -36,7 +37,7 @@ internal static class VolumeDiagnosis
             else if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty)
                 yield return new(
                     Severity.Warn, Check, $"volume {volume.Name} is on node {copy.Node}, which is {copy.NodeState}",
-                    $"task {copy.UsedBy[0]} waits for it", $"make the node available again, {orReset}");
+                    $"task {copy.UsedBy[0]} is waiting for that node", $"make the node available again, {orReset}");
             else if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
                 yield return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {volume.Name}",
                     "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");

@@ -67,7 +67,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
             await Respond.JsonAsync(http, new ServiceHookAnswerDto
             {
                 Service = spec.Name, Image = spec.Template.Container.Image,
-                Warning = "ignored: the notification reports no push of an image",
+                Warning = "ignored: the notification is not about an image push",
             }, WireJson.Default.ServiceHookAnswerDto);
             return;
         }
@@ -75,7 +75,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         {
             http.Response.Headers.RetryAfter = SecondsForOne.ToString(CultureInfo.InvariantCulture);
             throw new ApiException(StatusCodes.Status429TooManyRequests,
-                $"this hook was called too often: {60 / SecondsForOne} calls a minute are taken");
+                $"this webhook was called too often: the limit is {60 / SecondsForOne} calls per minute");
         }
         var answer = await new ImageUpdate(manager, context.Registries).RunAsync(
             hook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
@@ -100,15 +100,15 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     private static string Argument(HttpContext http, string name) =>
         http.Argument(name) is { Length: > 0 } given ? given
         : !http.Request.Query.ContainsKey(name) ? ""
-        : throw ApiException.Bad($"{name} is empty: is a variable not set? Without {name}= at all, the service gets "
-            + "what its own tag means now");
+        : throw ApiException.Bad($"{name} is empty: is a variable unset? Omit {name}= to update the service to the "
+            + "current digest of its own tag");
 
     public static ApiException NotFound() => ApiException.Missing("page not found");
 
     [LoggerMessage(Level = LogLevel.Information,
-        Message = "hook {Hook} was called: service {Service} has image {Image} (changed: {Changed})")]
+        Message = "deploy webhook {Hook} was called: service {Service} has image {Image} (changed: {Changed})")]
     private partial void LogUpdated(HookId hook, string service, string image, bool changed);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "the call of a hook failed")]
+    [LoggerMessage(Level = LogLevel.Error, Message = "a deploy webhook call failed")]
     private partial void LogFailed(Exception error);
 }

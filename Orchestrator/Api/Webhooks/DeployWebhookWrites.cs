@@ -15,7 +15,7 @@ internal static class DeployWebhookWrites
     public static async Task<(ServiceHook Hook, string Secret)> CreateAsync(
         ManagerContext manager, string service, CancellationToken ct)
     {
-        ClusterLevel.Require(manager, Formats.Hooks, "hooks");
+        ClusterLevel.Require(manager, Formats.Hooks, "deploy webhooks");
         var token = AccessToken.Create(manager.Ids);
         var hook = new ServiceHook
         {
@@ -29,8 +29,8 @@ internal static class DeployWebhookWrites
             var target = Lookups.Service(state, hook.ServiceId.Value);
             return state.ServiceHooks.Values.Count(other => other.ServiceId == target.Id) < MostHooks
                 ? [Change.Create(hook), Change.Require(target)]
-                : throw ApiException.Conflict($"service {target.Spec.Name} has {MostHooks} hooks, which is the limit: "
-                    + "remove one first");
+                : throw ApiException.Conflict($"service {target.Spec.Name} has {MostHooks} deploy webhooks, which is "
+                    + "the limit: remove one first");
         }, ct);
         return (hook, token.Reveal());
     }

@@ -56,7 +56,8 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         {
             ({ } place, null) => EventWebhookWrites.SendAgainAsync(manager, name, place, http.RequestAborted),
             (null, { } from) => EventWebhookWrites.GoBackAsync(manager, name, from, http.RequestAborted),
-            _ => throw ApiException.Bad("need either place, of one event, or from, of the first of many"),
+            _ => throw ApiException.Bad(
+                "specify either 'place' (the cursor of one event) or 'from' (the cursor to redeliver from)"),
         };
         return sending.ThenEmptyAsync(http);
     }

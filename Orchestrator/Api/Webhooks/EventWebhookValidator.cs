@@ -20,7 +20,7 @@ internal static class EventWebhookValidator
         SpecValidator.Name(hook.Name);
         Address(hook);
         if (hook.Events.IsEmpty)
-            throw ApiException.Bad("Events: none is named: need some, as task.failed or service.*, or * for all");
+            throw ApiException.Bad("Events: at least one is required, such as task.failed or service.*, or * for all");
         if (hook.Events.Length > MostPatterns || hook.Filters.Length > MostPatterns)
             throw ApiException.Bad($"Events, Filters: more than the limit of {MostPatterns} of each");
         foreach (var pattern in hook.Events)
@@ -28,8 +28,8 @@ internal static class EventWebhookValidator
                 throw ApiException.Bad($"Events: {problem}");
         ListFilters.Of(hook.Filters, EventFilter.Keys);
         if (!SigningSecret.IsOne(hook.Secret))
-            throw ApiException.Bad("Secret: need whsec_ and a key of 24 to 64 bytes in base64, as this makes one: "
-                + "echo \"whsec_$(openssl rand -base64 32)\"");
+            throw ApiException.Bad("Secret: expected whsec_ followed by a base64-encoded key of 24 to 64 bytes. To "
+                + "generate one: echo \"whsec_$(openssl rand -base64 32)\"");
     }
 
     /// <summary>What a name leads to is seen only when it is connected to, and may change.</summary>
@@ -38,13 +38,13 @@ internal static class EventWebhookValidator
         if (hook.Url.Length > LongestUrl || !Uri.TryCreate(hook.Url, UriKind.Absolute, out var url)
             || url.Scheme is not ("http" or "https") || url.Host.Length == 0 || url.Port == 0)
             throw ApiException.Bad(
-                $"Url: need an address of at most {LongestUrl} characters, as https://HOST/PATH");
+                $"Url: expected a URL of at most {LongestUrl} characters, such as https://HOST/PATH");
         if (url.UserInfo.Length > 0)
-            throw ApiException.Bad("Url: user and password in an address are not sent: leave them out. The receiver "
-                + "knows who sends by the signature");
+            throw ApiException.Bad("Url: a username and password in the URL are not sent: remove them. The receiver "
+                + "authenticates the sender by the signature");
         if (!hook.AllowsLocal && IPAddress.TryParse(url.IdnHost.Trim('[', ']'), out var address)
             && LocalAddresses.KindOf(address, []) is { } kind)
-            throw ApiException.Bad($"Url: {address} is {kind}, which leads to the manager itself or its link. If that "
-                + "is meant, allow it: --allow-local");
+            throw ApiException.Bad($"Url: {address} is {kind}, which points to the manager itself or its local link. "
+                + "If that is intended, use --allow-local");
     }
 }

@@ -15,9 +15,10 @@ internal static class EventWebhookWrites
         var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
         return manager.UntilAcceptedAsync(state =>
             state.Named(StoredKinds.Hooks, hook.Name) is not null
-                ? throw ApiException.Conflict($"hook {hook.Name} already exists")
+                ? throw ApiException.Conflict($"event webhook {hook.Name} already exists")
                 : state.Hooks.Count >= MostHooks
-                ? throw ApiException.Conflict($"there are {MostHooks} hooks, which is the limit: remove one first")
+                ? throw ApiException.Conflict(
+                    $"there are {MostHooks} event webhooks, which is the limit: remove one first")
                 : [Change.Create(created)], ct);
     }
 
@@ -46,7 +47,7 @@ internal static class EventWebhookWrites
     {
         var hook = Lookups.Hook(state, name);
         if (state.Events.Find(place) is null)
-            throw ApiException.Bad($"there is no event {place} any more: see swarmnet events --since 24h");
+            throw ApiException.Bad($"event {place} is no longer retained: see swarmnet events --since 24h");
         return [Change.Update(hook with { Progress = change(hook.Progress) })];
     }, ct);
 }

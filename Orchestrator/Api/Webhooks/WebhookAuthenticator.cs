@@ -21,7 +21,7 @@ internal sealed class WebhookAuthenticator(ApiContext context) : IAuthenticator
             throw DeployWebhookHandler.NotFound();
         var manager = context.RequireManager();
         if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, http.RequestAborted))
-            throw ApiException.Unavailable("the managers have no leader just now: try again");
+            throw ApiException.Unavailable("the cluster currently has no leader: try again");
         var hook = DeployWebhookWrites.Find(manager.Store.Current, secret) ?? throw DeployWebhookHandler.NotFound();
         http.Features.Set(hook);
         return new Caller($"deploy webhook {hook.Id}", AccessRole.DeployWebhook);

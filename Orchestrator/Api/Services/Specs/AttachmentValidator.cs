@@ -20,8 +20,8 @@ internal static class AttachmentValidator
                 throw ApiException.Bad($"{Field}.Aliases: more than the limit of {Limits.Aliases} aliases");
             foreach (var alias in network.Aliases)
                 if (!IsName(alias))
-                    throw ApiException.Bad($"{Field}.Aliases: '{alias}' is no name: need letters, digits, -, _ and "
-                        + $"dots between them, at most {Limits.NameLength} characters from dot to dot");
+                    throw ApiException.Bad($"{Field}.Aliases: '{alias}' is not a valid alias: use dot-separated parts "
+                        + $"of letters, digits, - and _, each at most {Limits.NameLength} characters long");
         }
     }
 

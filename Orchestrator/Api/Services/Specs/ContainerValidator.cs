@@ -40,7 +40,7 @@ internal static class ContainerValidator
         if (image.Length == 0)
             throw ApiException.Bad("ContainerSpec: image reference must be provided");
         if (image.Length > Limits.ImageLength || image.Any(c => char.IsWhiteSpace(c) || char.IsControl(c)))
-            throw ApiException.Bad("ContainerSpec: image reference is not valid: it holds spaces or control "
+            throw ApiException.Bad("ContainerSpec: image reference is not valid: it contains spaces or control "
                 + $"characters or is longer than {Limits.ImageLength} characters");
     }
 
@@ -50,13 +50,13 @@ internal static class ContainerValidator
         foreach (var entry in entries)
         {
             if (entry.Length == 0 || entry[0] == '=')
-                throw ApiException.Bad($"ContainerSpec.Env: '{entry}' has no name; need NAME=value");
+                throw ApiException.Bad($"ContainerSpec.Env: '{entry}' has no name; expected NAME=value");
             Texts.NoZero("ContainerSpec.Env", entry);
             bytes += Encoding.UTF8.GetByteCount(entry);
         }
         if (bytes > Limits.EnvironmentBytes)
             throw ApiException.Bad(
-                $"ContainerSpec.Env: {bytes} bytes are more than the limit of {Limits.EnvironmentBytes}");
+                $"ContainerSpec.Env: {bytes} bytes exceed the limit of {Limits.EnvironmentBytes}");
     }
 
     private static void Process(ContainerSpec spec)
@@ -67,10 +67,11 @@ internal static class ContainerValidator
         if (spec.Dir.Length > 0 && spec.Dir[0] != '/')
             throw ApiException.Bad($"ContainerSpec.Dir: '{spec.Dir}' is not an absolute path");
         if (spec.StopSignal.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('+' or '-')))
-            throw ApiException.Bad($"ContainerSpec.StopSignal: '{spec.StopSignal}' is no signal; need SIGTERM, or 15");
+            throw ApiException.Bad($"ContainerSpec.StopSignal: '{spec.StopSignal}' is not a valid signal; expected a "
+                + "name or number, such as SIGTERM or 15");
         if (spec.OomScoreAdj is < -WorstOomScore or > WorstOomScore)
-            throw ApiException.Bad($"ContainerSpec.OomScoreAdj: need -{WorstOomScore} to {WorstOomScore}, "
-                + $"not {spec.OomScoreAdj}");
+            throw ApiException.Bad(
+                $"ContainerSpec.OomScoreAdj: must be from -{WorstOomScore} to {WorstOomScore}, not {spec.OomScoreAdj}");
     }
 
     private static void Host(ContainerSpec spec)
@@ -78,19 +79,19 @@ internal static class ContainerValidator
         var name = spec.Hostname;
         if (!HasTemplate(name)
             && (name.Length > Limits.HostnameLength || name.Any(c => char.IsWhiteSpace(c) || char.IsControl(c))))
-            throw ApiException.Bad($"ContainerSpec.Hostname: '{name}' is no host name");
+            throw ApiException.Bad($"ContainerSpec.Hostname: '{name}' is not a valid hostname");
         foreach (var line in spec.Hosts)
             HostsLine(line);
         foreach (var server in spec.Dns?.Nameservers ?? [])
             if (!IPAddress.TryParse(server, out _))
-                throw ApiException.Bad($"ContainerSpec.DNSConfig.Nameservers: '{server}' is no IP address");
+                throw ApiException.Bad($"ContainerSpec.DNSConfig.Nameservers: '{server}' is not a valid IP address");
     }
 
     private static void HostsLine(string line)
     {
         var parts = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (parts.Length < 2 || (parts[0] != ContainerSpecDto.HostGateway && !IPAddress.TryParse(parts[0], out _)))
-            throw ApiException.Bad($"ContainerSpec.Hosts: '{line}' is no line of a hosts file; need IP NAME");
+            throw ApiException.Bad($"ContainerSpec.Hosts: '{line}' is not a valid hosts file entry; expected IP NAME");
     }
 
     private static void Limit(Ulimit ulimit)
@@ -108,14 +109,14 @@ internal static class ContainerValidator
             return;
         const string field = "ContainerSpec.Healthcheck";
         if (health.Test is not ([] or ["NONE"] or ["CMD", _, ..] or ["CMD-SHELL", _]))
-            throw ApiException.Bad($"{field}.Test: need [\"NONE\"], [\"CMD\", command, arguments…] or "
-                + "[\"CMD-SHELL\", line]");
+            throw ApiException.Bad(
+                $"{field}.Test: expected [\"NONE\"], [\"CMD\", command, arguments…] or [\"CMD-SHELL\", line]");
         Texts.NoZero($"{field}.Test", health.Test);
         foreach (var time in (TimeSpan[])[health.Interval, health.Timeout, health.StartPeriod, health.StartInterval])
             if (time > TimeSpan.Zero && time < ShortestHealthTime)
-                throw ApiException.Bad($"{field}: times cannot be shorter than 1 ms");
+                throw ApiException.Bad($"{field}: durations cannot be shorter than 1 ms");
         if (health.Retries < 0)
-            throw ApiException.Bad($"{field}.Retries: need 0 (the default) or more, not {health.Retries}");
+            throw ApiException.Bad($"{field}.Retries: must be 0 (the default) or more, not {health.Retries}");
     }
 
     internal static bool HasTemplate(string text) => text.Contains("{{", StringComparison.Ordinal);

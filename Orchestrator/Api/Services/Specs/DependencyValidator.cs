@@ -25,8 +25,8 @@ internal static class DependencyValidator
             _ => null,
         };
         if (own is not null)
-            throw ApiException.Bad($"label {ServiceOptions.NetworkFrom.Label}: a task that shares the network of "
-                + $"another cannot have {own} of its own; set them on the service whose network it is");
+            throw ApiException.Bad($"label {ServiceOptions.NetworkFrom.Label}: a task that shares another task's "
+                + $"network cannot have {own} of its own; set them on the service that owns the network");
     }
 
     /// <summary>Tasks that wait for each other in a ring would never start.</summary>
@@ -44,7 +44,7 @@ internal static class DependencyValidator
     }
 
     private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec) =>
-        Dependencies.Of(spec).Select(dependency => (dependency.Service, "share of"))
+        Dependencies.Of(spec).Select(dependency => (dependency.Service, "share resources with"))
             .Concat(ServiceOptions.DependsOn.Of(spec).Select(after => (after.Service, "wait for")));
 
     /// <returns>names from that one to the service; null when it does not depend on it</returns>

@@ -27,9 +27,9 @@ internal static class EndpointValidator
     {
         if (port.Target is 0 or > LastPort)
             throw ApiException.Bad(
-                $"EndpointSpec.Ports.TargetPort: need a port from 1 to {LastPort}, not {port.Target}");
+                $"EndpointSpec.Ports.TargetPort: must be a port from 1 to {LastPort}, not {port.Target}");
         if (port.Published > LastPort)
-            throw ApiException.Bad($"EndpointSpec.Ports.PublishedPort: need a port up to {LastPort} (0 = the system "
+            throw ApiException.Bad($"EndpointSpec.Ports.PublishedPort: must be a port up to {LastPort} (0 = the system "
                 + $"picks one), not {port.Published}");
         Texts.Plain("EndpointSpec.Ports.Name", port.Name);
         CheckChoice(port);
@@ -39,12 +39,12 @@ internal static class EndpointValidator
     {
         if (port.PublishedEnd != 0 && (port.Published == 0 || port.PublishedEnd <= port.Published
             || port.PublishedEnd > LastPort))
-            throw ApiException.Bad($"EndpointSpec.Ports: {port.Published}-{port.PublishedEnd} is no range of ports "
-                + $"from 1 to {LastPort}");
+            throw ApiException.Bad($"EndpointSpec.Ports: {port.Published}-{port.PublishedEnd} is not a valid port "
+                + $"range within 1 to {LastPort}");
         if (port.HostIp.Length > 0 && !IPAddress.TryParse(port.HostIp, out _))
             throw ApiException.Bad($"EndpointSpec.Ports.HostIP: '{port.HostIp}' is not an IP address");
         if (port.Mode != PublishMode.Host && (port.PublishedEnd != 0 || port.HostIp.Length > 0))
-            throw ApiException.Bad("EndpointSpec.Ports: a range and an address of the node need mode=host");
+            throw ApiException.Bad("EndpointSpec.Ports: port ranges and host IP addresses require mode=host");
     }
 
     /// <summary>Two ports that the system picks never collide, and of a range each task gets another number.</summary>

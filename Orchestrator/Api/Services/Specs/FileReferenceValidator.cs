@@ -21,7 +21,7 @@ internal static class FileReferenceValidator
         foreach (var one in references)
         {
             if (one.Id.Value.Length == 0 || one.Name.Length == 0)
-                throw ApiException.Bad($"malformed {kind} reference: need its id and its name");
+                throw ApiException.Bad($"malformed {kind} reference: both ID and name are required");
             if (one.Target.Length == 0)
                 throw ApiException.Bad($"malformed {kind} reference, no target provided: {one.Name} needs a File.Name");
             Texts.NoZero($"{kind} {one.Name}: File.Name", one.Target);
@@ -34,16 +34,16 @@ internal static class FileReferenceValidator
             // Nodes make all of them below one folder.
             var path = Path.GetFullPath(one.Target, "/");
             if (path[^1] == '/')
-                throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is a folder: name a file");
+                throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is a directory: specify a file");
             if (!paths.TryAdd(path, one))
                 throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' would be the same file on the "
-                    + $"nodes as '{paths[path].Target}' of {paths[path].Name}: take another name");
+                    + $"nodes as '{paths[path].Target}' of {paths[path].Name}: choose another name");
         }
         foreach (var (path, one) in paths)
             for (var folder = Path.GetDirectoryName(path); folder is not null; folder = Path.GetDirectoryName(folder))
                 if (paths.TryGetValue(folder, out var other))
-                    throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is within that of "
-                        + $"{other.Name}, '{other.Target}', which is a file");
+                    throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is inside '{other.Target}', "
+                        + $"which is the target file of {other.Name}");
     }
 
     private static bool IsNumber(string text) =>

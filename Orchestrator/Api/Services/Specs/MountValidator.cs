@@ -39,7 +39,7 @@ internal static class MountValidator
         if (mount.Volume is not null || mount.Tmpfs is not null)
             throw Wrong(mount, "a bind mount takes BindOptions only");
         if (mount.Source.Length == 0)
-            throw Wrong(mount, "a bind mount needs a Source, a path of the host");
+            throw Wrong(mount, "a bind mount needs a Source, a path on the host");
         if (!IsAbsolute(mount.Source))
             throw Wrong(mount, $"the source '{mount.Source}' of a bind mount is not an absolute path");
         if (!Propagations.Contains(mount.Bind?.Propagation ?? ""))
@@ -51,7 +51,7 @@ internal static class MountValidator
         if (mount.Bind is not null || mount.Tmpfs is not null)
             throw Wrong(mount, "a volume takes VolumeOptions only");
         if (mount.Source.StartsWith('/'))
-            throw Wrong(mount, $"'{mount.Source}' is no name of a volume; for a path of the host use type bind");
+            throw Wrong(mount, $"'{mount.Source}' is not a valid volume name; for a host path use type bind");
         Texts.Labels("ContainerSpec.Mounts.VolumeOptions.Labels", mount.Volume?.Labels ?? StringMap.Empty);
     }
 

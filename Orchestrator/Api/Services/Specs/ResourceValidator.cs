@@ -17,7 +17,7 @@ internal static class ResourceValidator
             Cpu(limits.NanoCpus);
             Memory(limits.MemoryBytes);
             if (limits.Pids < 0)
-                throw ApiException.Bad($"invalid pids value {limits.Pids}: need 0 (no limit) or more");
+                throw ApiException.Bad($"invalid pids value {limits.Pids}: must be 0 (no limit) or more");
         }
         if (resources?.Reservations is { } reservations)
         {
@@ -27,7 +27,7 @@ internal static class ResourceValidator
                 Generic(generic);
             var kinds = reservations.Generic.CountBy(generic => generic.Kind);
             if (kinds.FirstOrDefault(kind => kind.Value > 1).Key is { } twice)
-                throw ApiException.Bad($"{GenericField}: '{twice}' is asked for twice");
+                throw ApiException.Bad($"{GenericField}: '{twice}' is requested twice");
         }
     }
 
@@ -48,9 +48,10 @@ internal static class ResourceValidator
     {
         Texts.Word($"{GenericField}: kind", resource.Kind);
         if (resource.Unit.Length > 0)
-            throw ApiException.Bad($"{GenericField}: a service asks for a number of '{resource.Kind}', not for one by "
-                + "name: use DiscreteResourceSpec");
+            throw ApiException.Bad($"{GenericField}: a service must request '{resource.Kind}' by count, not by name: "
+                + "use DiscreteResourceSpec");
         if (resource.Count < 0)
-            throw ApiException.Bad($"{GenericField}: need 0 or more of '{resource.Kind}', not {resource.Count}");
+            throw ApiException.Bad(
+                $"{GenericField}: the count of '{resource.Kind}' must be 0 or more, not {resource.Count}");
     }
 }

@@ -23,8 +23,8 @@ internal static class SpecValidator
         Policy("UpdateConfig", spec.Update);
         Policy("RollbackConfig", spec.Rollback);
         if (spec.Rollback?.FailureAction == FailureAction.Rollback)
-            throw ApiException.Bad("RollbackConfig.FailureAction: a rollback cannot be rolled back; "
-                + "need pause or continue");
+            throw ApiException.Bad(
+                "RollbackConfig.FailureAction: a rollback cannot be rolled back; use pause or continue");
         if (spec.Endpoint is { } endpoint)
             EndpointValidator.Check(endpoint);
         ContainerValidator.Check(spec.Template.Container, before?.Template.Container);
@@ -70,7 +70,7 @@ internal static class SpecValidator
     private static void Policy(string field, UpdatePolicy? policy)
     {
         if (policy is { MaxFailureRatio: < 0 or > 1 })
-            throw ApiException.Bad($"{field}.MaxFailureRatio: need a share of tasks from 0 to 1");
+            throw ApiException.Bad($"{field}.MaxFailureRatio: must be a fraction of tasks from 0 to 1");
     }
 
     private static HashSet<string> Expressions(ServiceSpec spec) =>
@@ -91,8 +91,8 @@ internal static class SpecValidator
         {
             PlainKey(key, key, kept);
             if (!IsSpreadKey(key))
-                throw ApiException.Bad($"TaskTemplate.Placement.Preferences: cannot spread over '{key}'; need "
-                    + "node.labels.NAME, engine.labels.NAME, or another key that constraints know");
+                throw ApiException.Bad($"TaskTemplate.Placement.Preferences: cannot spread over '{key}'; use "
+                    + "node.labels.NAME, engine.labels.NAME, or another constraint key");
         }
     }
 
@@ -121,7 +121,7 @@ internal static class SpecValidator
     private static void Affinities(ServiceSpec spec, HashSet<string> kept)
     {
         if (AffinityCarriers.Malformed(spec).FirstOrDefault() is { } label)
-            throw ApiException.Bad($"label {label}: need a JSON list of texts, [\"service==cache\"]");
+            throw ApiException.Bad($"label {label}: expected a JSON array of strings, such as [\"service==cache\"]");
         var (affinities, constraints) = (AffinityCarriers.AffinitiesOf(spec), AffinityCarriers.ConstraintsOf(spec));
         if (affinities.Length > Limits.Constraints || constraints.Length > Limits.Constraints)
             throw ApiException.Bad($"labels and environment: more than the limit of {Limits.Constraints} affinities or "

@@ -20,14 +20,15 @@ internal static class SpecWarnings
     public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
     {
         var warnings = OfClassicSwarm.Where(old => Carries(spec, old.Entry, old.Label))
-            .Select(old => $"without effect: {old.Entry} of classic Swarm; {old.Instead}").ToList();
+            .Select(old => $"the classic Swarm setting '{old.Entry}' has no effect; {old.Instead}").ToList();
         warnings.AddRange(LabelWarnings.Of(spec));
         if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
-            warnings.Add($"without effect: {ServiceOptions.BalanceBySource.Label}=source; with endpoint mode dnsrr the "
+            warnings.Add($"{ServiceOptions.BalanceBySource.Label}=source has no effect; with endpoint mode dnsrr the "
                 + "clients choose among the tasks themselves");
         warnings.AddRange(spec.Template.Container.Mounts
             .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
-            .Select(mount => $"mount {mount.Target}: engines refuse it, as the target is not an absolute path"));
+            .Select(mount => $"mount {mount.Target}: the engine will reject this mount, because the target is not an "
+                + "absolute path"));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;
     }
@@ -43,12 +44,12 @@ internal static class SpecWarnings
             : [];
         return ignored.Length == 0
             ? null
-            : $"kept, but without effect: option {string.Join(", ", ignored)}, as the nodes choose numbers and packet "
-                + "sizes themselves";
+            : $"option {string.Join(", ", ignored)} is stored but has no effect, because the nodes choose network IDs "
+                + "and MTUs themselves";
     }
 
     private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> open) => spec.IsEncrypted && !open.IsEmpty
-        ? $"tasks on it wait, since {OpenNodes.Describe(open)}: {OpenNodes.Remedy}"
+        ? $"tasks on this network will wait, because {OpenNodes.Describe(open)}: {OpenNodes.Remedy}"
         : null;
 
     private static bool Carries(ServiceSpec spec, string entry, string label) =>

@@ -80,7 +80,7 @@ internal static class TaskTemplateMapper
     {
         Constraints = Wire.Texts(dto.Constraints),
         Spread = Wire.List(dto.Preferences, preference => preference.Spread?.SpreadDescriptor
-            ?? throw ApiException.Bad("TaskTemplate.Placement.Preferences: only Spread is known")),
+            ?? throw ApiException.Bad("TaskTemplate.Placement.Preferences: only Spread is supported")),
         MaxReplicasPerNode = dto.MaxReplicas,
         Platforms = Wire.List(dto.Platforms, platform =>
             new Platform { Architecture = platform.Architecture ?? "", Os = platform.Os ?? "" }),
