@@ -45,7 +45,8 @@ internal static class NetworkDiagnosis
         return percent < NearlyFullPercent
             ? new Finding(Severity.Ok, "addresses", what)
             : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses", what,
-                percent < FullPercent ? "the address pool is almost full" : "no network can be created without --subnet",
+                percent < FullPercent ? "the address pool is almost full"
+                    : "no network can be created without --subnet",
                 "remove unused networks (swarmnet network prune), or choose subnets outside the pool with --subnet");
     }
 
