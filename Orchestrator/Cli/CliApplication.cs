@@ -47,8 +47,7 @@ public static class CliApplication
         var words = options.Version ? ["version", .. options.Rest] : options.Rest;
         var found = CommandFinder.Find(Commands.Catalog.Root, words);
         if (found.Entry.Build is { } build)
-            return RunAsync(
-                build(), [.. options.Help ? ["--help"] : (string[])[], .. found.Rest], options, context, ct);
+            return RunAsync(build(), found, options, context, ct);
         if (found.Depth == 0 && found.Rest.Count > 0
             && context.HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is { } command)
             return RunHostAsync(command, found.Rest.Skip(1).ToList(), context, ct);
@@ -56,12 +55,12 @@ public static class CliApplication
     }
 
     private static Task<int> RunAsync(
-        CliCommand command, IReadOnlyList<string> words, GlobalOptions options, CliContext context,
-        CancellationToken ct)
+        CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
     {
+        var words = options.Help ? ["--help", .. found.Rest] : found.Rest;
         var normal = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument).Read(words);
         if (normal.HelpRequested)
-            return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, "swarmnet " + command.Path));
+            return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
         CheckCount(command, normal.Arguments.Count);
         command.SetAction(async (parsed, token) =>
         {
@@ -83,7 +82,7 @@ public static class CliApplication
         }
         var normal = new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(words);
         return normal.HelpRequested
-            ? Task.FromResult(HelpWriter.WriteCommand(context.Out, command, "swarmnet " + path))
+            ? Task.FromResult(HelpWriter.WriteCommand(context.Out, command, path, aliases: []))
             : InvokeAsync(command, path, normal, context with { HandleSignals = false }, ct);
     }
 

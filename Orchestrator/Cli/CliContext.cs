@@ -45,20 +45,22 @@ public sealed record CliContext
 
     /// <summary>Takes the path, and whether an existing file may be replaced.</summary>
     internal Func<string, bool, OutputFile> CreateFile { get; private init; } = (path, _) =>
-        throw new CliException(ExitCode.Failed, $"no file may be written: {path}");
+        throw new CliException(ExitCode.Failed, $"this command is not allowed to write files: {path}");
 
     internal Func<string, bool> PathExists { get; private init; } = _ => false;
 
     internal Action<string> CreateFolder { get; private init; } = _ =>
-        throw new UnauthorizedAccessException("this command has no access to the host's files; check that it exists");
+        throw new UnauthorizedAccessException(
+            "this command has no access to the host's files; check that the directory exists");
 
     /// <summary>Replaces a file that only its owner may read; its directory is made too.</summary>
     public Action<string, byte[]> WriteSecretFile { get; init; } = (path, _) =>
-        throw new UnauthorizedAccessException($"no file may be written: {path}");
+        throw new UnauthorizedAccessException($"this command is not allowed to write files: {path}");
 
     /// <summary>Asks a program that keeps credentials: its name, what to do, and its input.</summary>
     public Func<string, string, string, CancellationToken, Task<ProgramAnswer>> RunHelper { get; init; } =
-        (name, _, _, _) => throw new CliException(Cli.ExitCode.Failed, $"no program may be run: {name}");
+        (name, _, _, _) =>
+            throw new CliException(Cli.ExitCode.Failed, $"this command is not allowed to run programs: {name}");
 
     /// <summary>Bytes that are piped in.</summary>
     public Func<Stream> OpenInput { get; init; } = () => Stream.Null;
@@ -110,7 +112,7 @@ public sealed record CliContext
         Folder = Environment.CurrentDirectory,
         // The system would say that access is denied.
         ReadFile = path => Directory.Exists(path)
-            ? throw new IOException($"{path} is a folder") : File.ReadAllBytes(path),
+            ? throw new IOException($"{path} is a directory") : File.ReadAllBytes(path),
         WriteSecretFile = SecretFile.Write,
         RunHelper = (name, action, input, ct) =>
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),

@@ -1,7 +1,18 @@
 namespace Orchestrator.Cli;
 
+/// <summary>The top-level help prints the topics in this order.</summary>
+internal enum CommandTopic
+{
+    Cluster,
+    Workload,
+    Resource,
+    Observability,
+    Host,
+}
+
 /// <summary>A command by name; built only when it is asked for, which keeps every start short.</summary>
-internal sealed record CommandEntry(string Name, string Summary)
+/// <param name="Topic">only used for top-level commands</param>
+internal sealed record CommandEntry(string Name, string Summary, CommandTopic? Topic = null)
 {
     /// <summary>null for a group.</summary>
     public Func<CliCommand>? Build { get; init; }

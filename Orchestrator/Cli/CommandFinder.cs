@@ -4,7 +4,9 @@ namespace Orchestrator.Cli;
 
 /// <param name="Rest">words after the command</param>
 /// <param name="Depth">words that led here</param>
-internal sealed record FoundCommand(CommandEntry Entry, IReadOnlyList<string> Rest, int Depth, string Path);
+/// <param name="Aliases">the other full paths of the command</param>
+internal sealed record FoundCommand(
+    CommandEntry Entry, IReadOnlyList<string> Rest, int Depth, string Path, IReadOnlyList<string> Aliases);
 
 /// <summary>Follows the words down the catalog, and explains where they lead nowhere.</summary>
 internal static class CommandFinder
@@ -13,14 +15,15 @@ internal static class CommandFinder
     {
         var entry = root;
         var depth = 0;
-        var path = "";
+        string[] paths = [""];
         while (entry.Build is null && depth < words.Count && Child(entry, words[depth]) is { } child)
         {
             entry = child;
-            path = path.Length == 0 ? child.Name : $"{path} {child.Name}";
+            paths = [.. paths.SelectMany(
+                _ => child.Aliases.Prepend(child.Name), (path, name) => $"{path} {name}".TrimStart())];
             depth++;
         }
-        return new FoundCommand(entry, words.Skip(depth).ToList(), depth, path);
+        return new FoundCommand(entry, words.Skip(depth).ToList(), depth, paths[0], paths[1..]);
     }
 
     private static CommandEntry? Child(CommandEntry entry, string name) =>

@@ -19,14 +19,14 @@ public static class ExitCode
     /// <summary>Number and meaning, in the order of the help text.</summary>
     public static IReadOnlyList<KeyValuePair<int, string>> Table { get; } =
     [
-        new(Ok, "done, and converged where the command waits for that"),
-        new(Failed, "the cluster refused, or something failed on the way"),
-        new(Usage, "wrong command, flag, value or Compose file: nothing was sent"),
+        new(Ok, "success, including convergence if the command waits for it"),
+        new(Failed, "the cluster rejected the request, or the operation failed"),
+        new(Usage, "invalid command, flag, value or Compose file; nothing was sent"),
         new(NotFound, "no such service, task, node, network, secret or config"),
-        new(Conflict, "name taken, object in use, or changed by someone else meanwhile"),
-        new(Unreachable, "no daemon at the address, no permission on its socket, not a manager, or no answer"),
+        new(Conflict, "name already taken, object in use, or concurrent modification"),
+        new(Unreachable, "no daemon at the address, no permission on its socket, not a manager, or no response"),
         new(NotConverged, "accepted, but paused, rolled back or not running within --timeout"),
-        new(Changes, "a dry run of a stack found something to change"),
-        new(Interrupted, "Ctrl-C: watching stopped, the work goes on in the background"),
+        new(Changes, "a dry run of a stack found changes"),
+        new(Interrupted, "interrupted with Ctrl-C; the operation continues in the background"),
     ];
 }

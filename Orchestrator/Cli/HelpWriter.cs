@@ -8,18 +8,15 @@ internal static class HelpWriter
 {
     private const int Indent = 2;
 
-    public static int WriteCommand(TextWriter output, Command command, string path)
+    public static int WriteCommand(TextWriter output, Command command, string path, IReadOnlyList<string> aliases)
     {
-        var own = command as CliCommand;
         output.WriteLine(command.Description);
-        WriteExamples(output, own?.Examples ?? []);
-        output.WriteLine();
-        output.WriteLine("Usage:");
-        output.WriteLine($"  {path}{(command.Options.Count > 0 ? " [OPTIONS]" : "")} {own?.Usage}".TrimEnd());
+        WriteExamples(output, (command as CliCommand)?.Examples ?? []);
+        WriteUsage(output, UsageOf(command, path), aliases);
         WriteRows(output, "Commands:", command.Subcommands.Where(sub => !sub.Hidden)
             .Select(sub => new KeyValuePair<string, string>(sub.Name, sub.Description ?? "")));
-        WriteRows(output, "Options:", command.Options.Where(option => !option.Hidden)
-            .OrderBy(option => option.Name, StringComparer.Ordinal).Select(Describe));
+        foreach (var section in SectionsOf(command))
+            WriteRows(output, $"{section.Key.Title()}:", section.Select(Describe));
         return ExitCode.Ok;
     }
 
@@ -32,32 +29,60 @@ internal static class HelpWriter
             WriteExamples(
                 output, ["swarmnet init", "swarmnet service create --name web --replicas 3 nginx",
                     "swarmnet service ps web"]);
-        output.WriteLine();
-        output.WriteLine("Usage:");
-        output.WriteLine($"  {path} COMMAND");
-        WriteRows(output, "Commands:", entry.Children.Where(child => !child.Hidden)
-            .Select(child => new KeyValuePair<string, string>(child.Name, child.Summary))
-            .Concat(hosts.Where(host => !host.Hidden)
-                .Select(host => new KeyValuePair<string, string>(host.Name, host.Description ?? ""))));
+        WriteUsage(output, $"{path} COMMAND", found.Aliases);
+        foreach (var topic in TopicsOf(found, hosts))
+            WriteRows(output, $"{topic.Key}:", topic.Select(child => KeyValuePair.Create(child.Name, child.Summary)));
         if (found.Depth == 0)
         {
-            WriteRows(output, "Options (before the command):", Globals);
+            WriteRows(output, "Global options (before the command):", Globals);
             WriteRows(output, "Exit codes:", ExitCodes);
         }
         output.WriteLine();
         output.WriteLine($"Run \"{path} COMMAND --help\" for more about a command.");
     }
 
+    public static string UsageOf(Command command, string path)
+    {
+        var arguments = command.Subcommands.Count > 0 ? "COMMAND" : (command as CliCommand)?.Usage;
+        return $"swarmnet {path}{(command.Options.Count > 0 ? " [OPTIONS]" : "")} {arguments}".TrimEnd();
+    }
+
+    public static IEnumerable<IGrouping<FlagSection, Option>> SectionsOf(Command command) => command.Options
+        .Where(option => !option.Hidden)
+        .OrderBy(FlagSections.Of).ThenBy(option => option.Name, StringComparer.Ordinal)
+        .GroupBy(FlagSections.Of);
+
+    /// <returns>the visible commands of a group, keyed by heading</returns>
+    public static IEnumerable<IGrouping<string, CommandEntry>> TopicsOf(
+        FoundCommand group, IEnumerable<Command> hosts) => hosts
+        .Select(host => new CommandEntry(host.Name, host.Description ?? "", CommandTopic.Host) { Hidden = host.Hidden })
+        .Concat(group.Entry.Children)
+        .Where(child => !child.Hidden)
+        .OrderBy(child => group.Depth == 0 ? child.Topic : null)
+        .GroupBy(child => group.Depth == 0 && child.Topic is { } topic ? $"{topic} commands" : "Commands");
+
     /// <summary>Options that stand before the command.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Globals =>
     [
-        new("-H, --host address", "The daemon to talk to: unix:///path.sock or tcp://host:port\n"
-            + $"(default {Client.ApiAddress.Default}, or {Client.ApiAddress.Variable})"),
-        new("-v, --version", "Print the versions of this command and of the daemon"),
+        new("-H, --host address", "Daemon to connect to: unix:///path.sock or tcp://host:port\n"
+            + $"(default: {Client.ApiAddress.Variable} if set, otherwise {Client.ApiAddress.Default})"),
+        new("-v, --version", "Print the client and daemon versions"),
     ];
 
     public static IEnumerable<KeyValuePair<string, string>> ExitCodes => ExitCode.Table.Select(
         pair => new KeyValuePair<string, string>(pair.Key.ToString(CultureInfo.InvariantCulture), pair.Value));
+
+    private static void WriteUsage(TextWriter output, string usage, IReadOnlyList<string> aliases)
+    {
+        output.WriteLine();
+        output.WriteLine("Usage:");
+        output.WriteLine($"  {usage}");
+        if (aliases.Count == 0)
+            return;
+        output.WriteLine();
+        output.WriteLine("Aliases:");
+        output.WriteLine($"  {string.Join(", ", aliases.Select(alias => $"swarmnet {alias}"))}");
+    }
 
     private static void WriteExamples(TextWriter output, IReadOnlyList<string> examples)
     {

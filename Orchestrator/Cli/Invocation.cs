@@ -56,7 +56,7 @@ internal sealed class Invocation(
     public static ulong ParseCount(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new FormatException($"\"{text}\" is not a whole number from 0");
+            : throw new FormatException($"\"{text}\" is not a non-negative integer");
 
     /// <summary>One of a few words; null when it was not given.</summary>
     public string? Choice(string flag, params string[] allowed)
@@ -82,7 +82,7 @@ internal sealed class Invocation(
         catch (FormatException e)
         {
             throw CliException.Usage(
-                $"bad {flag}: {e.Message}", $"in {flag} {text}", $"See: swarmnet {command.Path} --help");
+                $"invalid {flag}: {e.Message}", $"in {flag} {text}", $"See: swarmnet {command.Path} --help");
         }
     }
 

@@ -49,11 +49,12 @@ internal static class ManualPage
         }
         foreach (var sub in command.Subcommands.Where(sub => !sub.Hidden))
             WriteRow(output, sub.Name, sub.Description ?? "");
-        foreach (var option in command.Options.Where(option => !option.Hidden)
-            .OrderBy(option => option.Name, StringComparer.Ordinal))
+        foreach (var section in HelpWriter.SectionsOf(command))
         {
-            var (name, text) = HelpWriter.Describe(option);
-            WriteRow(output, name.Trim(), text);
+            if (section.Key != FlagSection.None)
+                output.WriteLine($".PP\n{Text(section.Key.Title())}:");
+            foreach (var (name, text) in section.Select(HelpWriter.Describe))
+                WriteRow(output, name.Trim(), text);
         }
     }
 

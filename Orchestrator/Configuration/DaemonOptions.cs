@@ -140,7 +140,7 @@ public sealed record DaemonOptions
         };
         options.CheckRaft();
         if (options.TlsCertificate is null != options.TlsKey is null)
-            throw new OptionException("--tls-cert and --tls-key go together: give both, or none");
+            throw new OptionException("--tls-cert and --tls-key must be set together");
         return options;
     }
 

@@ -63,7 +63,7 @@ public sealed record OptionSources(
         {
             if (!knownNames.Contains(property.Name))
                 throw new OptionException(
-                    $"{path}: unknown setting '{property.Name}'; known are {string.Join(", ", knownNames)}");
+                    $"{path}: unknown setting '{property.Name}'; valid settings are {string.Join(", ", knownNames)}");
             values[property.Name] = property.Value.ValueKind switch
             {
                 JsonValueKind.String => [property.Value.GetString()!],

@@ -28,7 +28,7 @@ internal static class OptionValues
     {
         var path = text.StartsWith(UnixScheme, StringComparison.Ordinal) ? text[UnixScheme.Length..] : text;
         if (path.Length is 0 or > LongestUnixPath)
-            throw new FormatException($"a unix socket's path has 1 to {LongestUnixPath} characters");
+            throw new FormatException($"a Unix socket path must have 1 to {LongestUnixPath} characters");
         return path;
     }
 
@@ -36,7 +36,7 @@ internal static class OptionValues
     {
         if (text.Contains("://", StringComparison.Ordinal) && !text.StartsWith(UnixScheme, StringComparison.Ordinal))
             throw new FormatException(
-                "the engine must run on this host: give its socket, as unix:///var/run/docker.sock");
+                "the engine must run on this host: specify its socket, such as unix:///var/run/docker.sock");
         return UnixPath(text);
     }
 
@@ -48,8 +48,8 @@ internal static class OptionValues
         var endPoint = EndPoint(text[TcpScheme.Length..]);
         if (!IPAddress.IsLoopback(endPoint.Address))
             throw new FormatException(
-                "whoever reaches this port controls the host, so only loopback addresses are served; "
-                + "reach it from elsewhere through an SSH tunnel");
+                "only loopback addresses are allowed, because this port grants control of the host without "
+                + "authentication; use an SSH tunnel for remote access");
         return endPoint;
     }
 
@@ -69,7 +69,7 @@ internal static class OptionValues
         Uri.TryCreate(text.EndsWith('/') ? text : text + "/", UriKind.Absolute, out var address)
             && address.Scheme is "http" or "https" && address is { Query: "", Fragment: "", UserInfo: "" }
             ? address
-            : throw new FormatException("expected an address as browsers have it, like https://swarm.example.com");
+            : throw new FormatException("expected an HTTP or HTTPS URL, such as https://swarm.example.com");
 
     /// <summary>As <see cref="EndPoint(string)"/>, with a port of its own.</summary>
     public static IPEndPoint HookEndPoint(string text) => EndPoint(text, HookPort);
@@ -87,7 +87,8 @@ internal static class OptionValues
         text.Length is > 0 and <= LongestHostname
             && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_')
             ? text
-            : throw new FormatException($"a hostname has 1 to {LongestHostname} letters, digits, '-', '.' and '_'");
+            : throw new FormatException(
+                $"a hostname must consist of 1 to {LongestHostname} letters, digits, '-', '.' and '_'");
 
     public static KeyValuePair<string, string> Label(string text)
     {
@@ -95,7 +96,7 @@ internal static class OptionValues
         if (at <= 0)
             throw new FormatException("expected NAME=VALUE");
         if (text[..at].Any(char.IsControl) || text.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
-            throw new FormatException("a label holds no control characters");
+            throw new FormatException("a label must not contain control characters");
         return new(text[..at], text[(at + 1)..]);
     }
 

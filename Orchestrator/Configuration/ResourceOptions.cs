@@ -18,7 +18,7 @@ internal static class ResourceOptions
     {
         ("cpu", { } cpus) => new NodeResources { NanoCpus = SizeSyntax.ParseNanoCpus(cpus) },
         ("memory", { } bytes) => new NodeResources { MemoryBytes = SizeSyntax.ParseBytes(bytes) },
-        _ => throw new FormatException("expected cpu=NUMBER,memory=SIZE, as in cpu=0.5,memory=512m"),
+        _ => throw new FormatException("expected cpu=NUMBER,memory=SIZE, such as cpu=0.5,memory=512m"),
     }));
 
     public static NodeResources Sum(IEnumerable<NodeResources> parts) =>
@@ -32,11 +32,11 @@ internal static class ResourceOptions
     {
         ImmutableArray<GenericResource> all = [.. resources.Distinct()];
         if (all.Length > MostGeneric)
-            throw new OptionException($"--generic-resource: {all.Length} are more than the limit of {MostGeneric}");
+            throw new OptionException($"--generic-resource: {all.Length} resources exceed the limit of {MostGeneric}");
         if (all.GroupBy(resource => resource.Kind)
             .FirstOrDefault(kind => kind.Select(unit => unit.Unit.Length > 0).Distinct().Count() > 1) is { } mixed)
             throw new OptionException(
-                $"--generic-resource: '{mixed.Key}' has a number, and names too: give one of them");
+                $"--generic-resource: '{mixed.Key}' has both a count and named units: use only one form");
         return all;
     }
 
@@ -50,8 +50,8 @@ internal static class ResourceOptions
         var at = text.IndexOf('=', StringComparison.Ordinal);
         var (kind, value) = at < 0 ? (text, "") : (text[..at], text[(at + 1)..]);
         if (!IsWord(kind) || !(IsWord(value) || (DevicePath.Is(value) && IsWord(value.Replace('/', '-')))))
-            throw new FormatException("expected KIND=NUMBER, KIND=NAME or KIND=DEVICE, as in ssd=3, gpu=uuid1 or "
-                + $"tty=/dev/ttyS0, of at most {LongestKind} letters, digits and -_.: each");
+            throw new FormatException("expected KIND=NUMBER, KIND=NAME or KIND=DEVICE, such as ssd=3, gpu=uuid1 or "
+                + $"tty=/dev/ttyS0; each part may have up to {LongestKind} letters, digits and the characters -_.:");
         return long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             ? new GenericResource { Kind = kind, Count = count }
             : new GenericResource { Kind = kind, Unit = value };

@@ -66,8 +66,8 @@ public sealed class StoredNodeFile(string dataDirectory)
                 + "the data directory and join the cluster again");
         }
         if (state is null || state.Format != StoredNode.CurrentFormat)
-            throw new OptionException($"{_path} has format {state?.Format}; this version knows format "
-                + $"{StoredNode.CurrentFormat} only: start the version that wrote it, or a newer one");
+            throw new OptionException($"{_path} has format {state?.Format}; this version supports only format "
+                + $"{StoredNode.CurrentFormat}: start the version that wrote it, or a newer one");
         return state;
     }
 

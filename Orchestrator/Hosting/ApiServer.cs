@@ -81,6 +81,6 @@ internal sealed class ApiServer : IAsyncDisposable
         {
             throw new OptionException($"cannot use the socket {path}: {exception.Message}");
         }
-        throw new OptionException($"another daemon serves {path}: stop it, or choose another path with --socket");
+        throw new OptionException($"another daemon listens on {path}: stop it, or choose another path with --socket");
     }
 }

@@ -110,18 +110,18 @@ internal sealed partial class Daemon(HostContext context)
             stop.Cancel();
         });
 
-    [LoggerMessage(LogLevel.Information, "swarmnet {Version} serves {Socket}")]
+    [LoggerMessage(LogLevel.Information, "swarmnet {Version} is listening on {Socket}")]
     private static partial void LogReady(ILogger logger, string version, string socket);
 
-    [LoggerMessage(LogLevel.Information, "stopping; tasks go on running")]
+    [LoggerMessage(LogLevel.Information, "stopping; tasks keep running")]
     private static partial void LogStopping(ILogger logger);
 
     [LoggerMessage(LogLevel.Critical, "cannot start: {Reason}")]
     private static partial void LogCannotStart(ILogger logger, string reason);
 
-    [LoggerMessage(LogLevel.Critical, "ends because of a defect of swarmnet")]
+    [LoggerMessage(LogLevel.Critical, "exiting because of a bug in swarmnet")]
     private static partial void LogDefect(ILogger logger, Exception exception);
 
-    [LoggerMessage(LogLevel.Critical, "ends because of an error: {Reason}")]
+    [LoggerMessage(LogLevel.Critical, "exiting because of an error: {Reason}")]
     private static partial void LogFatal(ILogger logger, string reason);
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Api;
+using Orchestrator.Cli;
 using Orchestrator.Configuration;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
@@ -13,54 +14,61 @@ internal static class DaemonCommand
     {
         var flags = new Dictionary<string, Option<string[]>>
         {
-            ["data-dir"] = Flag("--data-dir", "Where the daemon keeps its data (default /var/lib/swarmnet)"),
-            ["socket"] = Flag("--socket", "Unix socket of the API (default /run/swarmnet/swarmnet.sock)"),
-            ["hosts"] = Flag(
-                "--host", "Serve the API on a loopback port too, tcp://127.0.0.1:PORT; may be given again"),
-            ["metrics-addr"] = Flag(
-                "--metrics-addr", "Serve /metrics for Prometheus, and nothing else, on IP:PORT too (default: nowhere)"),
-            ["ui-addr"] = Flag(
-                "--ui-addr", "Serve the page on IP:PORT, with TLS when that is not loopback, or none "
+            ["data-dir"] = SettingFlag(FlagSection.General, "--data-dir", "path",
+                "Data directory (default /var/lib/swarmnet)"),
+            ["socket"] = SettingFlag(FlagSection.Listeners, "--socket", "path",
+                "Unix socket of the API (default /run/swarmnet/swarmnet.sock)"),
+            ["hosts"] = SettingFlag(FlagSection.Listeners, "--host", "address",
+                "Additional API listener, tcp://127.0.0.1:PORT; loopback only, repeatable.\n"
+                    + "It has no authentication: every local user and host-network task gets root access."),
+            ["metrics-addr"] = SettingFlag(FlagSection.Listeners, "--metrics-addr", "address",
+                "IP:PORT of an additional listener that serves only /metrics for Prometheus (default: disabled)"),
+            ["ui-addr"] = SettingFlag(FlagSection.Listeners, "--ui-addr", "address",
+                "IP:PORT of the web UI, or none; non-loopback addresses use TLS "
                     + $"(default 127.0.0.1:{Defaults.PagePort})"),
-            ["ui-url"] = Flag("--ui-url", "Address of the page in browsers, where a proxy stands before it"),
-            ["tls-cert"] = Flag("--tls-cert", "PEM file with the certificate for browsers (default: one is made)"),
-            ["tls-key"] = Flag("--tls-key", "PEM file with its key"),
-            ["hook-addr"] = Flag(
-                "--hook-addr", "Take calls of services' hooks, and nothing else, on IP:PORT (default: nowhere)"),
-            ["listen-addr"] = Flag("--listen-addr", "Where a manager listens for the cluster (default 0.0.0.0:2377)"),
-            ["advertise-addr"] = Flag(
-                "--advertise-addr",
-                "Where other hosts reach this one: IP, IP:PORT or an interface (default: as init and join say)"),
-            ["hostname"] = Flag("--hostname", "Name of this node (default: the host's name)"),
-            ["runtime"] = Flag(
-                "--runtime", "What runs tasks: docker, process, or auto (default: docker if an engine answers)"),
-            ["docker-host"] = Flag(
-                "--docker-host", "Socket of the Docker engine (default unix:///var/run/docker.sock)"),
-            ["engine-labels"] = Flag(
-                "--engine-label", "Label of this host for constraints, NAME=VALUE; may be given again"),
-            ["reserve"] = Flag("--reserve", "CPU and memory that tasks do not get, cpu=0.5,memory=512m (default none)"),
-            ["generic-resources"] = Flag(
-                "--generic-resource",
-                "What this host has beside that, ssd=3, gpu=NAME or tty=/dev/ttyS0; may be given again"),
-            ["insecure-registries"] = Flag(
-                "--insecure-registry",
-                "Registry that a manager may ask without TLS, HOST:PORT or a network; may be given again"),
-            ["log-level"] = Flag(
-                "--log-level",
-                "trace, debug, info, warning or error, also by area: info,agents=debug (default info)"),
-            ["log-format"] = Flag("--log-format", "text or json (default text)"),
-            ["raft-heartbeat"] = Flag(
-                "--raft-heartbeat", "A leading manager is silent no longer than this (default 100ms)"),
-            ["raft-election"] = Flag(
-                "--raft-election", "Managers elect another leader after a silence of this to twice this (default 1s)"),
-            ["raft-snapshot-entries"] = Flag(
-                "--raft-snapshot-entries",
-                "A manager's log is replaced by a snapshot after so many changes (default 10000)"),
+            ["ui-url"] = SettingFlag(FlagSection.Listeners, "--ui-url", "url",
+                "Public URL of the web UI behind a reverse proxy"),
+            ["tls-cert"] = SettingFlag(FlagSection.Listeners, "--tls-cert", "file",
+                "PEM certificate chain for the web UI and deploy webhooks on non-loopback addresses.\n"
+                    + "Requires --tls-key and is reloaded when it changes (default: a generated certificate)."),
+            ["tls-key"] = SettingFlag(FlagSection.Listeners, "--tls-key", "file",
+                "Unencrypted PEM private key for --tls-cert"),
+            ["hook-addr"] = SettingFlag(FlagSection.Listeners, "--hook-addr", "address",
+                "IP:PORT of a listener that serves only deploy webhooks (default: disabled)"),
+            ["listen-addr"] = SettingFlag(FlagSection.Listeners, "--listen-addr", "address",
+                "Address on which a manager listens for cluster traffic (default 0.0.0.0:2377)"),
+            ["advertise-addr"] = SettingFlag(FlagSection.Node, "--advertise-addr", "address",
+                "IP, IP:PORT or interface at which other nodes reach this node (default: from init or join)"),
+            ["hostname"] = SettingFlag(FlagSection.Node, "--hostname", "string",
+                "Name of this node (default: the host name)"),
+            ["runtime"] = SettingFlag(FlagSection.Node, "--runtime", "runtime",
+                "Task runtime: docker, process, or auto, which uses Docker if an engine responds (default auto)"),
+            ["docker-host"] = SettingFlag(FlagSection.Node, "--docker-host", "address",
+                "Socket of the Docker engine (default unix:///var/run/docker.sock)"),
+            ["engine-labels"] = SettingFlag(FlagSection.Node, "--engine-label", "label",
+                "Engine label for placement constraints, NAME=VALUE; repeatable"),
+            ["reserve"] = SettingFlag(FlagSection.Resources, "--reserve", "resources",
+                "CPU and memory kept for the host and not offered to tasks: cpu=0.5,memory=512m (default none)"),
+            ["generic-resources"] = SettingFlag(FlagSection.Resources, "--generic-resource", "resource",
+                "Generic resource that this node offers: ssd=3, gpu=NAME or tty=/dev/ttyS0; repeatable"),
+            ["insecure-registries"] = SettingFlag(FlagSection.General, "--insecure-registry", "registry",
+                "Registry at which a manager may resolve tags without TLS, HOST:PORT or a subnet; repeatable"),
+            ["log-level"] = SettingFlag(FlagSection.Logging, "--log-level", "level",
+                "Log level: trace, debug, info, warning or error, optionally by area: info,agents=debug "
+                    + "(default info)"),
+            ["log-format"] = SettingFlag(FlagSection.Logging, "--log-format", "format",
+                "Log format: text or json (default text)"),
+            ["raft-heartbeat"] = SettingFlag(FlagSection.Raft, "--raft-heartbeat", "duration",
+                "Interval between the Raft leader's heartbeats (default 100ms)"),
+            ["raft-election"] = SettingFlag(FlagSection.Raft, "--raft-election", "duration",
+                "Raft election timeout; an election starts after one to two times this value (default 1s)"),
+            ["raft-snapshot-entries"] = SettingFlag(FlagSection.Raft, "--raft-snapshot-entries", "uint",
+                "Number of Raft log entries between snapshots on this manager\n"
+                    + "(default: the cluster's --snapshot-interval, which defaults to 10000)"),
         };
-        var config = new Option<string>("--config")
-        {
-            Description = $"Configuration file (default {DaemonOptions.DefaultConfigurationFile}, if it exists)",
-        };
+        var config = Flag.Text(
+            "--config", $"Configuration file (default {DaemonOptions.DefaultConfigurationFile}, if it exists)", "file")
+            .In(FlagSection.General);
         var command = new Command("daemon", "Run this host's daemon") { config };
         foreach (var flag in flags.Values)
             command.Add(flag);
@@ -71,7 +79,8 @@ internal static class DaemonCommand
         return command;
     }
 
-    private static Option<string[]> Flag(string name, string description) => new(name) { Description = description };
+    private static Option<string[]> SettingFlag(FlagSection section, string name, string value, string description) =>
+        Flag.List(name, description, value).In(section);
 
     private static async Task<int> RunAsync(
         Dictionary<string, string[]> flags, string? configuration, CancellationToken ct)
@@ -84,7 +93,7 @@ internal static class DaemonCommand
         catch (OptionException exception)
         {
             await Console.Error.WriteLineAsync($"Error: {exception.Message}");
-            return Cli.ExitCode.Usage;
+            return ExitCode.Usage;
         }
         var levels = new LogLevels(options.LogLevel);
         var logging = HostLogging.Create(options, levels);
@@ -103,7 +112,7 @@ internal static class DaemonCommand
     public static DaemonOptions Read(Dictionary<string, string[]> flags, string? configuration)
     {
         if (configuration is not null && !File.Exists(configuration))
-            throw new OptionException($"--config: there is no file {configuration}");
+            throw new OptionException($"--config: file {configuration} does not exist");
         var file = OptionSources.ReadFile(
             configuration ?? DaemonOptions.DefaultConfigurationFile, DaemonOptions.Names);
         return DaemonOptions.From(

@@ -22,7 +22,7 @@ internal static class OfflineDoctor
             return
             [
                 FindingMapper.Write(new Finding(Severity.Error, "settings", exception.Message,
-                    "the daemon does not start with that", "correct it, then start the daemon")),
+                    "the daemon cannot start with this setting", "correct the setting, then start the daemon")),
             ];
         }
     }

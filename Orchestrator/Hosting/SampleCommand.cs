@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Cli;
 using Orchestrator.Cli.Samples;
 
 namespace Orchestrator.Hosting;
@@ -8,11 +9,10 @@ internal static class SampleCommand
 {
     public static Command Create()
     {
-        var port =
-            new Option<string>("--port") { Description = "Port to listen on; 0 = any (default: PORT, else 8080)" };
-        var web = new Command("web", "Answer HTTP requests with the name of this task") { port };
+        var port = Flag.Text("--port", "Port to listen on; 0 picks a free port (default: $PORT, or 8080)", "port");
+        var web = new Command("web", "Respond to HTTP requests with the name of this task") { port };
         web.SetAction((parsed, _) => SampleWeb.RunAsync(
             parsed.GetValue(port) is { } given ? ["--port", given] : [], Console.Out));
-        return new Command("sample", "Run a small program to try a cluster with") { web };
+        return new Command("sample", "Run a sample workload for trying out a cluster") { web };
     }
 }

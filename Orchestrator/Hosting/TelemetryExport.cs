@@ -37,7 +37,7 @@ internal static partial class TelemetryExport
     /// <exception cref="OptionException">a variable makes no sense</exception>
     public static bool IsWanted(Func<string, string?> variable)
     {
-        Check(Endpoint, text => Address(text) is not null, "the collector's address, as http://HOST:4317");
+        Check(Endpoint, text => Address(text) is not null, "the collector's URL, such as http://HOST:4317");
         Check(Protocol, text => Protocols.Contains(text), string.Join(" or ", Protocols));
         IntervalOf(variable);
         return Sends(Metrics, variable) || Sends(Traces, variable);
@@ -142,13 +142,13 @@ internal static partial class TelemetryExport
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
             && milliseconds > 0
             ? TimeSpan.FromMilliseconds(milliseconds)
-            : throw new OptionException($"{Interval}: '{text}': expected milliseconds, as 60000");
+            : throw new OptionException($"{Interval}: '{text}': expected milliseconds, such as 60000");
     }
 
-    [LoggerMessage(LogLevel.Warning, "The collector at {Address} does not take the metrics. Look whether it listens "
-        + "there, and for what OTEL_EXPORTER_OTLP_PROTOCOL says")]
+    [LoggerMessage(LogLevel.Warning, "The collector at {Address} does not accept metrics. Check that it listens "
+        + "on that address and uses the protocol set in OTEL_EXPORTER_OTLP_PROTOCOL")]
     private static partial void LogRefused(ILogger logger, string address);
 
-    [LoggerMessage(LogLevel.Information, "The collector at {Address} takes the metrics again")]
+    [LoggerMessage(LogLevel.Information, "The collector at {Address} accepts metrics again")]
     private static partial void LogTaken(ILogger logger, string address);
 }

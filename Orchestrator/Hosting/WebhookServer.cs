@@ -37,12 +37,12 @@ internal static partial class WebhookServer
             kestrel.ListenForSecrets(address, certificate);
         });
         ApiApplication.MapHooks(application, api, logger);
-        await application.StartAsync($"--hook-addr: cannot serve hooks on {address}");
+        await application.StartAsync($"--hook-addr: cannot serve deploy webhooks on {address}");
         api.HookAddress = WebServer.AddressOf(application, api.Node.Engine.Hostname).TrimEnd('/');
         LogServes(logger, api.HookAddress);
         return application;
     }
 
-    [LoggerMessage(LogLevel.Information, "hooks of services are served on {Address}")]
+    [LoggerMessage(LogLevel.Information, "deploy webhooks are served on {Address}")]
     private static partial void LogServes(ILogger logger, string address);
 }

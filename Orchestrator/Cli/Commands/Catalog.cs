@@ -26,52 +26,58 @@ internal static class Catalog
         Children =
         [
             .. OfHost,
-            new("node", "Manage the hosts of the cluster")
+            new("node", "Manage the nodes of the cluster", CommandTopic.Cluster)
             {
                 Children =
                 [
                     new("ls", "List the nodes") { Aliases = ["list"], Build = NodeListCommand.Build },
-                    new("inspect", "Show everything about nodes") { Build = NodeInspect.Build },
+                    new("inspect", "Show the details of nodes") { Build = NodeInspect.Build },
                     new("ps", "List the tasks on nodes") { Build = NodeTasksCommand.Build },
-                    new("update", "Change a node") { Build = NodeUpdate.Build },
-                    new("promote", "Make nodes managers") { Build = NodeRoles.BuildPromote },
-                    new("demote", "Make managers workers") { Build = NodeRoles.BuildDemote },
+                    new("update", "Update a node") { Build = NodeUpdate.Build },
+                    new("promote", "Promote workers to managers") { Build = NodeRoles.BuildPromote },
+                    new("demote", "Demote managers to workers") { Build = NodeRoles.BuildDemote },
                     new("rm", "Remove nodes from the cluster") { Aliases = ["remove"], Build = NodeRemove.Build },
                 ],
             },
-            new("service", "Manage services")
+            new("service", "Manage services", CommandTopic.Workload)
             {
                 Children =
                 [
                     new("create", "Create a service") { Build = ServiceCreate.Build },
                     new("ls", "List the services") { Aliases = ["list"], Build = ServiceListCommand.Build },
                     new("ps", "List the tasks of services") { Build = ServiceTasks.Build },
-                    new("inspect", "Show everything about services") { Build = ServiceInspect.Build },
-                    new("update", "Change a service") { Build = ServiceUpdate.Build },
-                    new("scale", "Set the number of tasks") { Build = ServiceScale.Build },
-                    new("rollback", "Go back to the previous specification") { Build = ServiceRollback.Build },
-                    new("history", "Show what a service was, and what was changed") { Build = ServiceHistory.Build },
-                    new("promote", "Let an update go on that waits") { Build = ServiceDecision.BuildPromote },
-                    new("abort", "Take an update back that is not through") { Build = ServiceDecision.BuildAbort },
-                    new("run", "Run a job once more") { Build = ServiceRun.Build },
-                    new("wait", "Wait for the end of a job") { Build = ServiceWait.Build },
+                    new("inspect", "Show the details of services") { Build = ServiceInspect.Build },
+                    new("update", "Update a service") { Build = ServiceUpdate.Build },
+                    new("scale", "Set the number of replicas") { Build = ServiceScale.Build },
+                    new("rollback", "Roll back to an earlier revision") { Build = ServiceRollback.Build },
+                    new("history", "List the revisions of a service") { Build = ServiceHistory.Build },
+                    new("promote", "Continue a canary or paused update") { Build = ServiceDecision.BuildPromote },
+                    new("abort", "Cancel an update in progress and roll it back")
+                    {
+                        Build = ServiceDecision.BuildAbort,
+                    },
+                    new("run", "Run a job again") { Build = ServiceRun.Build },
+                    new("wait", "Wait for a job to finish") { Build = ServiceWait.Build },
                     new("rm", "Remove services") { Aliases = ["remove"], Build = ServiceRemove.Build },
                     new("logs", "Show the logs of a service or a task") { Build = ServiceLogs.Build },
-                    new("hook", "Let others give a service new images") { Build = DeployWebhookCommand.Build },
+                    new("webhook", "Manage deploy webhooks, which update a service's image")
+                    {
+                        Aliases = ["hook"], Build = DeployWebhookCommand.Build,
+                    },
                 ],
             },
-            new("network", "Manage networks")
+            new("network", "Manage networks", CommandTopic.Resource)
             {
                 Children =
                 [
                     new("create", "Create a network") { Build = NetworkCreate.Build },
                     new("ls", "List the networks") { Aliases = ["list"], Build = NetworkListCommand.Build },
-                    new("inspect", "Show everything about networks") { Build = NetworkInspect.Build },
+                    new("inspect", "Show the details of networks") { Build = NetworkInspect.Build },
                     new("rm", "Remove networks") { Aliases = ["remove"], Build = NetworkRemove.Build },
-                    new("prune", "Remove all networks that nobody uses") { Build = NetworkPrune.Build },
+                    new("prune", "Remove all unused networks") { Build = NetworkPrune.Build },
                 ],
             },
-            new("volume", "Manage the local volumes of services")
+            new("volume", "Manage the local volumes of services", CommandTopic.Resource)
             {
                 Children =
                 [
@@ -81,11 +87,11 @@ internal static class Catalog
                     new("rm", "Delete volumes") { Aliases = ["remove"], Build = VolumeChanges.BuildRemove },
                 ],
             },
-            new("stack", "Manage what Compose files describe")
+            new("stack", "Manage stacks defined in Compose files", CommandTopic.Workload)
             {
                 Children =
                 [
-                    new("deploy", "Make the cluster have what Compose files say")
+                    new("deploy", "Create or update a stack from Compose files")
                     {
                         Aliases = ["up"], Build = StackDeploy.Build,
                     },
@@ -93,75 +99,95 @@ internal static class Catalog
                     new("ls", "List the stacks") { Aliases = ["list"], Build = StackListCommand.Build },
                     new("services", "List the services of a stack") { Build = StackServices.Build },
                     new("ps", "List the tasks of a stack") { Build = StackTasks.Build },
-                    new("config", "Print Compose files as one") { Build = StackConfig.Build },
+                    new("config", "Print the merged Compose files") { Build = StackConfig.Build },
                     new("logs", "Show the logs of a stack") { Build = StackLogs.Build },
                     new("rm", "Remove stacks") { Aliases = ["remove", "down"], Build = StackRemove.Build },
                 ],
             },
             OfFiles(TaskFileClient.Secret),
             OfFiles(TaskFileClient.Config),
-            new("hook", "Tell addresses outside what happens in the cluster")
+            new("webhook", "Manage webhooks that receive cluster events", CommandTopic.Resource)
             {
+                Aliases = ["hook"],
                 Children =
                 [
-                    new("create", "Create a hook") { Build = EventWebhookCreate.Build },
-                    new("ls", "List the hooks") { Aliases = ["list"], Build = EventWebhookListCommand.Build },
-                    new("inspect", "Show everything about hooks") { Build = EventWebhookCommands.BuildInspect },
-                    new("deliveries", "Show what became of the last events") { Build = EventWebhookDeliveries.Build },
-                    new("redeliver", "Send events once more") { Build = EventWebhookDeliveries.BuildRedeliver },
-                    new("rm", "Remove hooks") { Aliases = ["remove"], Build = EventWebhookCommands.BuildRemove },
+                    new("create", "Create a webhook") { Build = EventWebhookCreate.Build },
+                    new("ls", "List the webhooks") { Aliases = ["list"], Build = EventWebhookListCommand.Build },
+                    new("inspect", "Show the details of webhooks") { Build = EventWebhookCommands.BuildInspect },
+                    new("deliveries", "Show recent event deliveries") { Build = EventWebhookDeliveries.Build },
+                    new("redeliver", "Send events again") { Build = EventWebhookDeliveries.BuildRedeliver },
+                    new("rm", "Remove webhooks") { Aliases = ["remove"], Build = EventWebhookCommands.BuildRemove },
                 ],
             },
-            new("swarm", "The words of docker swarm, for the commands above")
+            new("swarm", "Manage the cluster with the command names of docker swarm", CommandTopic.Cluster)
             {
                 Children =
                 [
                     .. OfHost,
-                    new("ca", "Show the certificate that every node trusts") { Build = ClusterCertificate.Build },
+                    new("ca", "Show the cluster's root CA certificate") { Build = ClusterCertificate.Build },
                 ],
             },
-            new("explain", "Say where tasks would go, and what each node lacks")
+            new("explain", "Explain scheduling decisions", CommandTopic.Observability)
             {
                 Children =
                 [
-                    new("service", "Explain the next task of a service") { Build = ExplainCommands.BuildService },
-                    new("task", "Explain where a task is, or why it waits") { Build = ExplainCommands.BuildTask },
-                    new("node", "Explain what a node takes and refuses") { Build = ExplainCommands.BuildNode },
+                    new("service", "Explain a service's next placement") { Build = ExplainCommands.BuildService },
+                    new("task", "Explain why a task is placed or pending") { Build = ExplainCommands.BuildTask },
+                    new("node", "Explain which tasks a node accepts") { Build = ExplainCommands.BuildNode },
                 ],
             },
-            new("ui", "Open the page of the cluster in a browser") { Build = WebUiCommand.Build },
-            new("top", "Show what running tasks use") { Build = TopCommand.Build },
-            new("login", "Keep credentials for a registry of images") { Build = RegistryLogin.BuildLogin },
-            new("logout", "Forget credentials for a registry of images") { Build = RegistryLogin.BuildLogout },
-            new("rebalance", "Move tasks to nodes that joined or came back") { Build = RebalanceCommand.Build },
-            new("backup", "Write the cluster's state to an encrypted file") { Build = ClusterBackup.Build },
-            new("restore", "Make this host the manager of a cluster from a backup")
+            new("ui", "Open the web UI in a browser", CommandTopic.Observability) { Build = WebUiCommand.Build },
+            new("top", "Show the resource usage of tasks", CommandTopic.Observability) { Build = TopCommand.Build },
+            new("login", "Log in to an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogin },
+            new("logout", "Log out of an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogout },
+            new("rebalance", "Move tasks to nodes that joined or recovered", CommandTopic.Workload)
+            {
+                Build = RebalanceCommand.Build,
+            },
+            new("backup", "Back up the cluster state to an encrypted file", CommandTopic.Cluster)
+            {
+                Build = ClusterBackup.Build,
+            },
+            new("restore", "Restore a cluster from a backup, with this host as its manager", CommandTopic.Cluster)
             {
                 Build = ClusterRestoreCommand.Build,
             },
-            new("rotate-key", "Give this manager's log a new key") { Build = KeyRotate.Build },
-            new("doctor", "Look for what is wrong with this host and its cluster") { Build = DoctorCommand.Build },
-            new("log-level", "Show or change how much the daemon writes to its log") { Build = LogLevelCommand.Build },
-            new("events", "Show what happens in the cluster") { Build = EventsCommand.Build },
-            new("info", "Show this host and its part in the cluster") { Build = InfoCommand.Build },
-            new("version", "Show the versions of this command and of the daemon") { Build = VersionCommand.Build },
-            new("completion", "Print a completion script for a shell") { Build = CompletionCommand.Build },
-            new("manual", "Print the page for man") { Build = BuildManual, Hidden = true },
-            new(Completion.CompletionScripts.Hook, "Answer a completion script") { Build = CompletionHook.Build,
+            new("rotate-key", "Rotate the encryption key of this manager's Raft log", CommandTopic.Cluster)
+            {
+                Build = KeyRotate.Build,
+            },
+            new("doctor", "Diagnose problems of this host and its cluster", CommandTopic.Observability)
+            {
+                Build = DoctorCommand.Build,
+            },
+            new("log-level", "Show or change the daemon's log level", CommandTopic.Host)
+            {
+                Build = LogLevelCommand.Build,
+            },
+            new("events", "Show cluster events", CommandTopic.Observability) { Build = EventsCommand.Build },
+            new("info", "Show information about this host and its role in the cluster", CommandTopic.Host)
+            {
+                Build = InfoCommand.Build,
+            },
+            new("version", "Show the client and daemon versions", CommandTopic.Host) { Build = VersionCommand.Build },
+            new("completion", "Print a shell completion script", CommandTopic.Host) { Build = CompletionCommand.Build },
+            new("manual", "Print the man page") { Build = BuildManual, Hidden = true },
+            new(Completion.CompletionScripts.Hook, "Print completion candidates") { Build = CompletionHook.Build,
                 Hidden = true },
         ],
     };
 
-    private static CommandEntry OfFiles(ArgumentKind kind) => new(kind.Word, $"Manage {kind.Word}s")
+    private static CommandEntry OfFiles(ArgumentKind kind) =>
+        new(kind.Word, $"Manage {kind.Word}s", CommandTopic.Resource)
     {
         Children =
         [
             new("create", $"Create a {kind.Word}") { Build = () => TaskFileCreate.Build(kind) },
             new("ls", $"List the {kind.Word}s") { Aliases = ["list"], Build = () => TaskFileListCommand.Build(kind) },
-            new("inspect", $"Show everything about {kind.Word}s") { Build = () => TaskFileInspect.Build(kind) },
-            new("update", $"Give a {kind.Word} other data") { Build = () => TaskFileUpdate.Build(kind) },
+            new("inspect", $"Show the details of {kind.Word}s") { Build = () => TaskFileInspect.Build(kind) },
+            new("update", $"Replace the data of a {kind.Word}") { Build = () => TaskFileUpdate.Build(kind) },
             new("history", $"Show the versions of a {kind.Word}") { Build = () => TaskFileHistory.Build(kind) },
-            new("rollback", $"Give a {kind.Word} its data from before")
+            new("rollback", $"Restore an earlier version of a {kind.Word}")
             {
                 Build = () => TaskFileUpdate.BuildRollback(kind),
             },
@@ -169,7 +195,7 @@ internal static class Catalog
         ],
     };
 
-    private static CliCommand BuildManual() => new("manual", "Print the page for man.", (run, _) =>
+    private static CliCommand BuildManual() => new("manual", "Print the man page.", (run, _) =>
     {
         ManualPage.Write(run.Out, VersionCommand.Own, Root, run.Context.HostCommands);
         return Task.FromResult(ExitCode.Ok);
@@ -182,10 +208,10 @@ internal static class Catalog
     /// </summary>
     private static CommandEntry[] OfHost =>
     [
-        new("init", "Start a cluster on this host") { Build = ClusterInit.Build },
-        new("join", "Join this host to a cluster") { Build = ClusterJoinCommand.Build },
-        new("update", "Change settings of the cluster") { Build = ClusterUpdate.Build },
-        new("leave", "Take this host out of its cluster") { Build = ClusterLeave.Build },
-        new("join-token", "Show or replace the tokens that let hosts join") { Build = JoinTokenCommand.Build },
+        new("init", "Create a cluster on this host", CommandTopic.Cluster) { Build = ClusterInit.Build },
+        new("join", "Join this host to a cluster", CommandTopic.Cluster) { Build = ClusterJoinCommand.Build },
+        new("update", "Update the cluster settings", CommandTopic.Cluster) { Build = ClusterUpdate.Build },
+        new("leave", "Remove this host from its cluster", CommandTopic.Cluster) { Build = ClusterLeave.Build },
+        new("join-token", "Show or rotate the join tokens", CommandTopic.Cluster) { Build = JoinTokenCommand.Build },
     ];
 }

@@ -19,7 +19,7 @@ internal static class AffinityLabel
         catch (JsonException)
         {
             throw CliException.Usage(
-                $"the label {ServiceOptions.Affinities.Label} is not a JSON list of texts",
+                $"the label {ServiceOptions.Affinities.Label} is not a JSON array of strings",
                 fix: $"remove it with --label-rm {ServiceOptions.Affinities.Label}");
         }
     }

@@ -13,17 +13,17 @@ internal static class ContainerFlags
     public static IEnumerable<Option> Options() =>
     [
         Flag.Text("--entrypoint", "Replace the image's entrypoint", "command"),
-        Flag.Text("--hostname", "Host name in the container; {{.Task.Slot}} and the like are filled in"),
-        Flag.Switch("--init", "Run a small init process that reaps and forwards signals"),
+        Flag.Text("--hostname", "Host name of the container; supports templates such as {{.Task.Slot}}"),
+        Flag.Switch("--init", "Run an init process that reaps child processes and forwards signals"),
         Flag.Switch("--read-only", "Mount the container's root file system read-only"),
-        Flag.Text("--stop-grace-period", "From the stop signal to the kill (default 10s)", "duration"),
-        Flag.Text("--stop-signal", "Signal that asks it to stop"),
-        Flag.Switch("--tty", "Give it a terminal", "-t"),
+        Flag.Text("--stop-grace-period", "Time to wait before killing a stopping task (default 10s)", "duration"),
+        Flag.Text("--stop-signal", "Signal that stops the container"),
+        Flag.Switch("--tty", "Allocate a pseudo-terminal", "-t"),
         Flag.Text("--user", "User name or UID, user[:group]", alias: "-u"),
         Flag.Text("--workdir", "Working directory in the container", alias: "-w"),
-        Flag.Text("--oom-score-adj", "How readily the kernel kills it, -1000 to 1000", "int"),
-        Flag.List("--cap-add", "Capability to add"),
-        Flag.List("--cap-drop", "Capability to drop"),
+        Flag.Text("--oom-score-adj", "OOM killer score adjustment, from -1000 to 1000", "int"),
+        Flag.List("--cap-add", "Linux capability to add"),
+        Flag.List("--cap-drop", "Linux capability to drop"),
     ];
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
@@ -61,7 +61,7 @@ internal static class ContainerFlags
         if (added.Count == 0 && dropped.Count == 0)
             return;
         if (added.Intersect(dropped, StringComparer.Ordinal).FirstOrDefault() is { } both)
-            throw CliException.Usage($"{both} is both in --cap-add and in --cap-drop");
+            throw CliException.Usage($"{both} is in both --cap-add and --cap-drop");
         container.CapabilityAdd = Merge(container.CapabilityAdd, added, dropped);
         container.CapabilityDrop = Merge(container.CapabilityDrop, dropped, added);
     }

@@ -8,13 +8,13 @@ namespace Orchestrator.Cli.Specs;
 /// <summary>--secret and --config: files that the tasks of a service get.</summary>
 internal static class FileFlags
 {
-    private const string Forms = "my_file, or source=my_file,target=NAME,mode=0440; with follow=false it stays with "
-        + "this version";
+    private const string Forms = "my_file, or source=my_file,target=NAME,mode=0440; follow=false pins the current "
+        + "version";
 
     public static IEnumerable<Option> CreateOptions =>
     [
-        Flag.List("--secret", $"Secret that its tasks find in /run/secrets: {Forms}", "secret"),
-        Flag.List("--config", $"Config that its tasks find in /: {Forms}", "config"),
+        Flag.List("--secret", $"Secret to mount in /run/secrets: {Forms}", "secret"),
+        Flag.List("--config", $"Config to mount in /: {Forms}", "config"),
     ];
 
     public static IEnumerable<Option> UpdateOptions =>

@@ -17,13 +17,13 @@ internal static class HealthFlags
 
     public static IEnumerable<Option> Options() =>
     [
-        Flag.Text("--health-cmd", "Command that says whether it is healthy", "command"),
-        Flag.Text("--health-interval", "Time between checks", "duration"),
-        Flag.Text("--health-retries", "Failures in a row that make it unhealthy", "int"),
-        Flag.Text("--health-start-interval", "Time between checks in the start period", "duration"),
-        Flag.Text("--health-start-period", "Time to start, in which failures do not count", "duration"),
-        Flag.Text("--health-timeout", "Longest time for one check", "duration"),
-        Flag.Switch("--no-healthcheck", "Turn off the image's health check"),
+        Flag.Text("--health-cmd", "Command of the health check", "command"),
+        Flag.Text("--health-interval", "Time between health checks", "duration"),
+        Flag.Text("--health-retries", "Consecutive health check failures before a task is unhealthy", "int"),
+        Flag.Text("--health-start-interval", "Time between health checks during the start period", "duration"),
+        Flag.Text("--health-start-period", "Startup time during which health check failures are ignored", "duration"),
+        Flag.Text("--health-timeout", "Timeout of each health check", "duration"),
+        Flag.Switch("--no-healthcheck", "Disable the image's health check"),
     ];
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
@@ -32,7 +32,7 @@ internal static class HealthFlags
         if (run.IsOn("--no-healthcheck"))
         {
             if (given.Count > 0)
-                throw CliException.Usage($"--no-healthcheck and {given[0]} exclude each other");
+                throw CliException.Usage($"--no-healthcheck and {given[0]} are mutually exclusive");
             spec.Container().Healthcheck = new HealthcheckDto { Test = [None] };
             return;
         }

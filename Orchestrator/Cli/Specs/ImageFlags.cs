@@ -17,10 +17,10 @@ internal static class ImageFlags
 
     public static IEnumerable<Option> Options() =>
     [
-        Flag.Text(Resolve, "Ask the registry what the tag means now, so that all tasks run the same image: always, "
-            + "changed (only when another image is named), never (default always)", "when"),
-        Flag.Switch(NoResolve, $"The same as {Resolve} never"),
-        Flag.Switch(WithAuth, "Give the nodes your credentials for the image's registry; see swarmnet login"),
+        Flag.Text(Resolve, "When to resolve the tag to a digest, so that all tasks run the same image:\n"
+            + "always, changed (only when the image name changes) or never (default always)", "when"),
+        Flag.Switch(NoResolve, $"Do not resolve the tag to a digest; equivalent to {Resolve} never"),
+        Flag.Switch(WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
     ];
 
     /// <summary>

@@ -10,20 +10,22 @@ namespace Orchestrator.Cli.Specs;
 /// </summary>
 internal abstract record ListFlag(string Name, string Description)
 {
+    public required FlagSection Section { get; init; }
+
     public string Value { get; init; } = "list";
 
     /// <summary>One-letter name at creation, with its dash.</summary>
     public string? Alias { get; init; }
 
     /// <summary>What --X-rm takes.</summary>
-    public string Removed { get; init; } = "it";
+    public string Removed { get; init; } = "a value";
 
-    public Option CreateOption => Flag.List("--" + Name, Description, Value, Alias);
+    public Option CreateOption => Flag.List("--" + Name, Description, Value, Alias).In(Section);
 
     public IEnumerable<Option> UpdateOptions =>
     [
-        Flag.List($"--{Name}-add", $"Add or replace: {Description}", Value),
-        Flag.List($"--{Name}-rm", $"Remove {Removed}"),
+        Flag.List($"--{Name}-add", $"Add or replace: {Description}", Value).In(Section),
+        Flag.List($"--{Name}-rm", $"Remove {Removed}").In(Section),
     ];
 
     public void ApplyCreate(Invocation run, ServiceSpecDto spec) => Add(run, "--" + Name, spec);
@@ -42,7 +44,7 @@ internal abstract record ListFlag(string Name, string Description)
     {
         foreach (var text in texts)
             run.Error.WriteLine(
-                $"Warning: {flag} {text}: {run.Arguments[0]} has nothing like that, so nothing is removed");
+                $"Warning: {flag} {text}: {run.Arguments[0]} has no matching entry, so nothing was removed");
     }
 
     protected abstract void Add(Invocation run, string flag, ServiceSpecDto spec);

@@ -20,17 +20,20 @@ internal static class ListFlags
     [
         new MapFlag("label", "Label of the service, key=value")
         {
+            Section = FlagSection.General,
             Alias = "-l", Removed = "a label by its key", Get = spec => spec.Labels, Set = (spec, map) =>
                 spec.Labels = map,
         },
-        new MapFlag("container-label", "Label of its containers, key=value")
+        new MapFlag("container-label", "Label of the containers, key=value")
         {
+            Section = FlagSection.Container,
             Removed = "a container label by its key",
             Get = spec => spec.Container().Labels,
             Set = (spec, map) => spec.Container().Labels = map,
         },
         new MapFlag("sysctl", "Kernel parameter in the container, name=value")
         {
+            Section = FlagSection.Container,
             Removed = "a kernel parameter by its name",
             Get = spec => spec.Container().Sysctls,
             Set = (spec, map) => spec.Container().Sysctls = map,
@@ -39,9 +42,10 @@ internal static class ListFlags
 
     private static IEnumerable<ListFlag> Texts() =>
     [
-        new OrderedFlag<string>("constraint", "Only nodes like this: node.role==worker, node.labels.disk!=hdd")
+        new OrderedFlag<string>("constraint", "Placement constraint: node.role==worker, node.labels.disk!=hdd")
         {
-            Removed = "a constraint, however it is written",
+            Section = FlagSection.Placement,
+            Removed = "a constraint; equivalent spellings match",
             Parse = text => [ResourceSyntax.ParseConstraint(text)],
             Key = Constraint.MeaningOf,
             Means = (text, value) => Constraint.MeaningOf(text) == Constraint.MeaningOf(value),
@@ -50,7 +54,8 @@ internal static class ListFlags
         },
         new OrderedFlag<string>(ServiceOptions.Affinities.Flag[2..], ServiceOptions.Affinities.Help)
         {
-            Removed = "an affinity, however it is written",
+            Section = FlagSection.Placement,
+            Removed = "an affinity; equivalent spellings match",
             Parse = text => [text],
             Key = Affinity.MeaningOf,
             Means = (text, value) => Affinity.MeaningOf(text) == Affinity.MeaningOf(value),
@@ -59,6 +64,7 @@ internal static class ListFlags
         },
         new OrderedFlag<string>(ServiceOptions.VolumesFrom.Flag[2..], ServiceOptions.VolumesFrom.Help)
         {
+            Section = FlagSection.Storage,
             Value = ServiceOptions.VolumesFrom.Type.Name,
             Removed = "the shared volumes of a service",
             Parse = text => [text],
@@ -71,28 +77,33 @@ internal static class ListFlags
         },
         new OrderedFlag<string>("dns", "DNS server")
         {
+            Section = FlagSection.Networking,
             Removed = "a DNS server", Parse = text => [ParseAddress(text)], Key = MeaningOfAddress,
             Means = (text, value) => MeaningOfAddress(text) == MeaningOfAddress(value),
             Get = spec => spec.Dns().Nameservers, Set = (spec, list) => spec.Dns().Nameservers = list,
         },
         new OrderedFlag<string>("dns-option", "DNS option, as in resolv.conf")
         {
+            Section = FlagSection.Networking,
             Removed = "a DNS option", Parse = text => [text], Key = text => text,
             Get = spec => spec.Dns().Options, Set = (spec, list) => spec.Dns().Options = list,
         },
         new OrderedFlag<string>("dns-search", "DNS search domain")
         {
+            Section = FlagSection.Networking,
             Removed = "a DNS search domain", Parse = text => [text], Key = MeaningOfDomain,
             Means = (text, value) => MeaningOfDomain(text) == MeaningOfDomain(value),
             Get = spec => spec.Dns().Search, Set = (spec, list) => spec.Dns().Search = list,
         },
         new OrderedFlag<string>("group", "Additional group of the user in the container")
         {
+            Section = FlagSection.Container,
             Removed = "an additional group", Parse = text => [text], Key = text => text,
             Get = spec => spec.Container().Groups, Set = (spec, list) => spec.Container().Groups = list,
         },
-        new OrderedFlag<string>("host", "Line of the hosts file, name:ip")
+        new OrderedFlag<string>("host", "Entry in /etc/hosts, name:ip")
         {
+            Section = FlagSection.Networking,
             Removed = "a hosts entry by its name", Parse = text => [ResourceSyntax.ParseHost(text)], Key = text => text,
             Means = MeansHost,
             Get = spec => spec.Container().Hosts, Set = (spec, list) => spec.Container().Hosts = list,
@@ -100,8 +111,9 @@ internal static class ListFlags
     ];
 
     private static OrderedFlag<string> Environment(Func<string, string> resolve) =>
-        new("env", "Environment variable, NAME=value; a bare NAME takes the value set here")
+        new("env", "Environment variable, NAME=value; a bare NAME takes its value from your environment")
         {
+            Section = FlagSection.Container,
             Alias = "-e",
             Removed = "an environment variable by its name",
             Parse = text => [resolve(text)],
@@ -112,8 +124,9 @@ internal static class ListFlags
 
     private static IEnumerable<ListFlag> Records() =>
     [
-        new OrderedFlag<MountDto>("mount", "Volume, bind or tmpfs: type=bind,source=/a,target=/b,readonly")
+        new OrderedFlag<MountDto>("mount", "Volume, bind or tmpfs mount: type=bind,source=/a,target=/b,readonly")
         {
+            Section = FlagSection.Storage,
             Value = "mount", Removed = "a mount by its target", Parse = text => [MountSyntax.Parse(text)],
             Key = mount => MeaningOfPath(mount.Target ?? ""),
             Means = (text, mount) => MeaningOfPath(text) == MeaningOfPath(mount.Target ?? ""),
@@ -121,30 +134,34 @@ internal static class ListFlags
         },
         new OrderedFlag<PortConfigDto>(
             "publish",
-            "Port that every node passes on: 8080:80, or published=8080,target=80\n"
-                + "(with mode=host only the nodes that run a task)")
+            "Port to publish on every node: 8080:80, or published=8080,target=80\n"
+                + "(mode=host publishes it only on nodes that run a task)")
         {
+            Section = FlagSection.Networking,
             Value = "port", Alias = "-p", Removed = "a port by its target, 80 or 80/udp",
             Parse = PublishSyntax.Parse, Key = PortKey, Means = MeansPort,
             Get = spec => spec.Endpoint().Ports, Set = (spec, list) => spec.Endpoint().Ports = list,
         },
-        new OrderedFlag<UlimitDto>("ulimit", "Limit of the process, name=soft:hard")
+        new OrderedFlag<UlimitDto>("ulimit", "Process limit (ulimit), name=soft:hard")
         {
-            Value = "ulimit", Removed = "a limit by its name", Parse = text => [ResourceSyntax.ParseUlimit(text)],
+            Section = FlagSection.Resources,
+            Value = "ulimit", Removed = "a ulimit by its name", Parse = text => [ResourceSyntax.ParseUlimit(text)],
             Key = limit => limit.Name ?? "",
             Get = spec => spec.Container().Ulimits, Set = (spec, list) => spec.Container().Ulimits = list,
         },
-        new OrderedFlag<GenericResourceDto>("generic-resource", "Set aside something a node counts, KIND=NUMBER")
+        new OrderedFlag<GenericResourceDto>("generic-resource", "Generic resource to reserve, KIND=NUMBER")
         {
+            Section = FlagSection.Resources,
             Removed = "a generic resource by its kind", Parse = text => [ResourceSyntax.ParseGeneric(text)],
             Key = ResourceSyntax.KindOf,
             Get = spec => spec.Reservations().GenericResources,
             Set = (spec, list) => spec.Reservations().GenericResources = list,
         },
         new OrderedFlag<PlacementPreferenceDto>(
-            "placement-pref", "Spread over the values of a label, spread=node.labels.zone")
+            "placement-pref", "Spread tasks over the values of a label, spread=node.labels.zone")
         {
-            Value = "pref", Removed = "a preference, spread=KEY", Parse = text =>
+            Section = FlagSection.Placement,
+            Value = "pref", Removed = "a placement preference, spread=KEY", Parse = text =>
                 [ResourceSyntax.ParsePreference(text)],
             Key = preference => MeaningOfSpread(preference.Spread?.SpreadDescriptor ?? ""),
             Means = (text, preference) =>

@@ -15,7 +15,7 @@ internal static class NetworkFlags
 
     private const string Forms = "my_net, host, or name=my_net,alias=web";
 
-    public static Option CreateOption => Flag.List(Create, $"Network that its tasks join: {Forms}", "network");
+    public static Option CreateOption => Flag.List(Create, $"Network to attach the tasks to: {Forms}", "network");
 
     public static IEnumerable<Option> UpdateOptions =>
     [

@@ -11,7 +11,7 @@ internal static class OptionFlags
     private static IEnumerable<ServiceOption> Declared =>
         ServiceOptions.All.Where(option => option.Type.FlagKind != FlagKind.EditableList);
 
-    public static IEnumerable<Option> Options() => Declared.Select(FlagOf);
+    public static IEnumerable<Option> Options() => Declared.Select(option => FlagOf(option).In(SectionOf(option)));
 
     /// <summary>The values that shell completion offers after a flag.</summary>
     public static string[] ChoicesOf(string flag) =>
@@ -48,6 +48,19 @@ internal static class OptionFlags
         };
     }
 
+    /// <summary>Derived from the declaration, so that a new option needs no entry here.</summary>
+    private static FlagSection SectionOf(ServiceOption option) => option.Flag[2..].Split('-')[0] switch
+    {
+        _ when option.JobsOnly => FlagSection.Jobs,
+        _ when ProbeOptions.IsProbeLabel(option.Label) => FlagSection.Health,
+        "image" or "pull" => FlagSection.Image,
+        "update" or "rollback" => FlagSection.Update,
+        "restart" => FlagSection.Restart,
+        "network" or "publish" or "balance" or "dns" => FlagSection.Networking,
+        "volume" or "volumes" => FlagSection.Storage,
+        _ => FlagSection.Placement,
+    };
+
     private static string ValueOf(Invocation run, string flag, OptionType type) => type switch
     {
         { FlagKind: FlagKind.Switch } => run.IsOn(flag) ? "true" : "false",
@@ -63,7 +76,7 @@ internal static class OptionFlags
         if (given.Length == 0)
             return;
         if (given.Length > 1)
-            throw CliException.Usage($"{given[0]} and {given[1]} exclude each other");
+            throw CliException.Usage($"{given[0]} and {given[1]} are mutually exclusive");
         var removed = run.Text(given[0]) is "" ? probe.All : [.. probe.Targets];
         spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
     }

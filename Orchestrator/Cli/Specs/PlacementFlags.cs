@@ -11,17 +11,25 @@ internal static class PlacementFlags
 {
     public static IEnumerable<Option> Options() =>
     [
-        Flag.Text("--limit-cpu", "CPUs it may use at most, 0.5 or 2", "decimal"),
-        Flag.Text("--limit-memory", "Memory it may use at most, 512m or 1.5g", "bytes"),
-        Flag.Text("--limit-pids", "Processes and threads at most (default 0 = no limit)", "int"),
-        Flag.Text("--reserve-cpu", "CPUs set aside for it on its node", "decimal"),
-        Flag.Text("--reserve-memory", "Memory set aside for it on its node", "bytes"),
-        Flag.Text("--replicas", "Number of tasks (default 1)", "uint"),
-        Flag.Text("--replicas-max-per-node", "Tasks on one node at most (default 0 = no limit)", "uint"),
-        Flag.Text("--max-concurrent", "Job tasks that run at once (default: all)", "uint"),
-        Flag.Text("--log-driver", "Log driver of the containers"),
-        Flag.List("--log-opt", "Option of the log driver, key=value"),
-        Flag.Text("--endpoint-mode", "What its name stands for: one address (vip) or all tasks (dnsrr; default vip)"),
+        .. ResourceOptions().In(FlagSection.Resources),
+        Flag.Text("--replicas", "Number of tasks (default 1)", "uint").In(FlagSection.General),
+        Flag.Text("--replicas-max-per-node", "Maximum number of tasks per node (default 0 = no limit)", "uint")
+            .In(FlagSection.Placement),
+        Flag.Text("--max-concurrent", "Maximum number of job tasks that run at once (default: all)", "uint")
+            .In(FlagSection.Jobs),
+        Flag.Text("--log-driver", "Log driver of the containers").In(FlagSection.Logging),
+        Flag.List("--log-opt", "Option of the log driver, key=value").In(FlagSection.Logging),
+        Flag.Text("--endpoint-mode", "Resolve the service name to a virtual IP (vip) or to all task addresses (dnsrr) "
+            + "(default vip)").In(FlagSection.Networking),
+    ];
+
+    private static IEnumerable<Option> ResourceOptions() =>
+    [
+        Flag.Text("--limit-cpu", "CPU limit per task, such as 0.5 or 2", "decimal"),
+        Flag.Text("--limit-memory", "Memory limit per task, such as 512m or 1.5g", "bytes"),
+        Flag.Text("--limit-pids", "Maximum number of processes and threads per task (default 0 = no limit)", "int"),
+        Flag.Text("--reserve-cpu", "CPUs to reserve for each task", "decimal"),
+        Flag.Text("--reserve-memory", "Memory to reserve for each task", "bytes"),
     ];
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
@@ -62,9 +70,9 @@ internal static class PlacementFlags
         var mode = run.Choice("--mode", ModeNames.All) ?? ModeNames.Replicated;
         var counted = mode is ModeNames.Replicated or ModeNames.ReplicatedJob;
         if (!counted && run.Has("--replicas"))
-            throw CliException.Usage($"--replicas does not fit --mode {mode}: it runs one task on each node");
+            throw CliException.Usage($"--replicas cannot be used with --mode {mode}, which runs one task per node");
         if (mode != ModeNames.ReplicatedJob && run.Has("--max-concurrent"))
-            throw CliException.Usage("--max-concurrent is for --mode replicated-job");
+            throw CliException.Usage("--max-concurrent requires --mode replicated-job");
         return mode switch
         {
             ModeNames.Global => new ServiceModeDto { Global = new EmptyDto() },
@@ -79,9 +87,9 @@ internal static class PlacementFlags
         if (mode.ReplicatedJob is { } job)
             Job(run, job);
         else if (run.Has("--max-concurrent"))
-            throw CliException.Usage("--max-concurrent is for jobs");
+            throw CliException.Usage("--max-concurrent applies only to replicated jobs");
         else if (run.Count("--replicas") is { } replicas)
-            (mode.Replicated ?? throw CliException.Usage("--replicas does not fit a global service"))
+            (mode.Replicated ?? throw CliException.Usage("--replicas cannot be used with a global service"))
                 .Replicas = replicas;
     }
 

@@ -8,24 +8,36 @@ namespace Orchestrator.Cli.Specs;
 /// <summary>--restart-*, --update-* and --rollback-*.</summary>
 internal static class PolicyFlags
 {
+    private const string OrderOfMoves = "\nDrains and rebalancing also follow this order. Without an update policy, "
+        + "they start\nthe new task first, unless it is exclusive or has a writable mount.";
+
     public static IEnumerable<Option> Options() =>
     [
-        Flag.Text("--restart-condition", "When to restart: none, on-failure, any (default any)", "condition"),
-        Flag.Text("--restart-delay", "Time before a restart (default 5s); grows while it keeps failing", "duration"),
-        Flag.Text("--restart-max-attempts", "Restarts at most (default without limit)", "uint"),
-        Flag.Text("--restart-window", "Time in which restarts count", "duration"),
-        .. Rollout("update", "update", "pause, continue, rollback"),
-        .. Rollout("rollback", "roll back", "pause, continue"),
+        .. RestartOptions().In(FlagSection.Restart),
+        .. Rollout("update", "update", "pause, continue, rollback", OrderOfMoves).In(FlagSection.Update),
+        .. Rollout("rollback", "roll back", "pause, continue", orderNote: "").In(FlagSection.Update),
     ];
 
-    private static IEnumerable<Option> Rollout(string prefix, string verb, string actions) =>
+    private static IEnumerable<Option> RestartOptions() =>
     [
-        Flag.Text($"--{prefix}-parallelism", $"Tasks to {verb} at once, 0 = all (default 1)", "uint"),
-        Flag.Text($"--{prefix}-delay", "Time between two of them (default 0s)", "duration"),
-        Flag.Text($"--{prefix}-monitor", "Time a new task is watched for failure (default 5s)", "duration"),
-        Flag.Text($"--{prefix}-order", "stop-first or start-first (default stop-first)"),
-        Flag.Text($"--{prefix}-failure-action", $"On failure: {actions} (default pause)"),
-        Flag.Text($"--{prefix}-max-failure-ratio", "Share of failures to bear, 0 to 1 (default 0)", "float"),
+        Flag.Text("--restart-condition", "When to restart a task: none, on-failure, any (default any)", "condition"),
+        Flag.Text("--restart-delay", "Delay before a restart; grows with repeated failures (default 5s)", "duration"),
+        Flag.Text("--restart-max-attempts", "Maximum number of restarts (default: no limit)", "uint"),
+        Flag.Text("--restart-window", "Period in which restarts count toward --restart-max-attempts", "duration"),
+    ];
+
+    private static IEnumerable<Option> Rollout(string prefix, string verb, string actions, string orderNote) =>
+    [
+        Flag.Text($"--{prefix}-parallelism", $"Number of tasks to {verb} at once; 0 means all (default 1)", "uint"),
+        Flag.Text($"--{prefix}-delay", $"Delay between task {prefix}s (default 0s)", "duration"),
+        Flag.Text($"--{prefix}-monitor", $"Time to monitor each task for failure after its {prefix} (default 5s)",
+            "duration"),
+        Flag.Text($"--{prefix}-order", $"Order of each task's {prefix}: stop-first or start-first (default stop-first)."
+            + "\nstop-first stops the old task once the new one is prepared, start-first once it is running."
+            + orderNote),
+        Flag.Text($"--{prefix}-failure-action", $"Action when the {prefix} fails: {actions} (default pause)"),
+        Flag.Text($"--{prefix}-max-failure-ratio",
+            $"Fraction of tasks that may fail during the {prefix}, from 0 to 1 (default 0)", "float"),
     ];
 
     public static void Apply(Invocation run, ServiceSpecDto spec)

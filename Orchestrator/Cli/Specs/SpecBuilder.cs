@@ -10,31 +10,34 @@ internal static class SpecBuilder
 {
     public static IEnumerable<Option> CreateOptions() =>
     [
-        Flag.Text("--name", "Name of the service"),
-        Flag.Text("--mode", "replicated, global, replicated-job, global-job (default replicated)"),
-        Flag.List("--env-file", "File of environment variables, NAME=value lines", "file"),
+        Flag.Text("--name", "Name of the service").In(FlagSection.General),
+        Flag.Text("--mode", "Service mode: replicated, global, replicated-job, global-job (default replicated)")
+            .In(FlagSection.General),
+        Flag.List("--env-file", "File of environment variables, one NAME=value per line", "file")
+            .In(FlagSection.Container),
         .. CommonOptions(),
         .. ListFlags.All(text => text).Select(flag => flag.CreateOption),
-        NetworkFlags.CreateOption,
-        .. FileFlags.CreateOptions,
+        NetworkFlags.CreateOption.In(FlagSection.Networking),
+        .. FileFlags.CreateOptions.In(FlagSection.Storage),
     ];
 
     public static IEnumerable<Option> UpdateOptions() =>
     [
-        Flag.Text("--image", "New image"),
-        Flag.Text("--args", "New arguments of the command", "command"),
-        Flag.Switch("--force", "Replace the tasks even if nothing changed"),
-        Flag.Switch("--rollback", "Go back to the previous specification"),
+        Flag.Text("--image", "New image").In(FlagSection.Image),
+        Flag.Text("--args", "New arguments of the command", "command").In(FlagSection.Container),
+        Flag.Switch("--force", "Replace the tasks even if nothing changed").In(FlagSection.General),
+        Flag.Switch("--rollback", "Roll back to the previous revision").In(FlagSection.General),
         .. CommonOptions(),
         .. ListFlags.All(text => text).SelectMany(flag => flag.UpdateOptions),
-        .. NetworkFlags.UpdateOptions,
-        .. FileFlags.UpdateOptions,
+        .. NetworkFlags.UpdateOptions.In(FlagSection.Networking),
+        .. FileFlags.UpdateOptions.In(FlagSection.Storage),
     ];
 
     private static IEnumerable<Option> CommonOptions() =>
         [
-            .. ContainerFlags.Options(), .. HealthFlags.Options(), .. PolicyFlags.Options(),
-            .. PlacementFlags.Options(), .. ImageFlags.Options(), .. OptionFlags.Options(),
+            .. ContainerFlags.Options().In(FlagSection.Container), .. HealthFlags.Options().In(FlagSection.Health),
+            .. PolicyFlags.Options(), .. PlacementFlags.Options(), .. ImageFlags.Options().In(FlagSection.Image),
+            .. OptionFlags.Options(),
         ];
 
     /// <summary>The first argument is the image, the others replace its command.</summary>

@@ -37,7 +37,7 @@ public static class CsvFields
                 field.Append(c);
         }
         if (quoted)
-            throw new FormatException("a double quote is never closed");
+            throw new FormatException("missing closing double quote");
         TakeField(fields, field);
         return fields;
     }

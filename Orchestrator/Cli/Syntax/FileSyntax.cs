@@ -48,7 +48,7 @@ public static class FileSyntax
                 return;
             default:
                 throw new FormatException(
-                    $"unknown key \"{key}\": known are source, target, uid, gid, mode, follow");
+                    $"unknown key \"{key}\": valid keys are source, target, uid, gid, mode, follow");
         }
     }
 }

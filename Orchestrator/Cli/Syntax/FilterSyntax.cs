@@ -36,7 +36,7 @@ public static class FilterSyntax
             throw new FormatException($"\"{text}\" is not key=value: write it like name=web");
         key = key.Trim().ToLowerInvariant();
         if (allowed.Length > 0 && !allowed.Contains(key, StringComparer.Ordinal))
-            throw new FormatException($"unknown filter \"{key}\": known are {string.Join(", ", allowed)}");
+            throw new FormatException($"unknown filter \"{key}\": valid filters are {string.Join(", ", allowed)}");
         return new(key, text[(KeyValues.KeyOf(text).Length + 1)..].Trim());
     }
 }

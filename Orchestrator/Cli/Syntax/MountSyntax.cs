@@ -142,19 +142,19 @@ public static class MountSyntax
         if (mount.Type == "bind" && string.IsNullOrEmpty(mount.Source))
             throw new FormatException("a bind mount needs source=/path/on/the/host");
         if (mount.Type == "tmpfs" && !string.IsNullOrEmpty(mount.Source))
-            throw new FormatException("a tmpfs mount has no source");
+            throw new FormatException("a tmpfs mount cannot have a source");
         Refuse(mount.BindOptions is not null && mount.Type != "bind", "bind-*", mount.Type!);
         Refuse(mount.VolumeOptions is not null && mount.Type is not ("volume" or "cluster"), "volume-*", mount.Type!);
         Refuse(mount.TmpfsOptions is not null && mount.Type != "tmpfs", "tmpfs-*", mount.Type!);
         if (mount.BindOptions is { ReadOnlyForceRecursive: true } or { ReadOnlyNonRecursive: true } && !mount.ReadOnly)
-            throw new FormatException("bind-recursive=readonly and bind-recursive=writable need readonly as well");
+            throw new FormatException("bind-recursive=readonly and bind-recursive=writable also require readonly");
     }
 
     private static void Refuse(bool mixed, string options, string type)
     {
         if (mixed)
             throw new FormatException(
-                string.Create(CultureInfo.InvariantCulture, $"{options} options do not fit type={type}"));
+                string.Create(CultureInfo.InvariantCulture, $"{options} options cannot be used with type={type}"));
     }
 
     internal static string OneOf(string key, string value, params string[] allowed) =>
@@ -172,7 +172,7 @@ public static class MountSyntax
             "tmpfs-size",
             "tmpfs-mode",
         ];
-        var hint = Suggestions.DidYouMean(key, keys) ?? $"known are {string.Join(", ", keys)}";
+        var hint = Suggestions.DidYouMean(key, keys) ?? $"valid keys are {string.Join(", ", keys)}";
         return new FormatException($"unknown key \"{key}\": {hint}");
     }
 }

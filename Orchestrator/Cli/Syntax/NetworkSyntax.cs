@@ -34,10 +34,10 @@ public static class NetworkSyntax
                     network.DriverOpts = KeyValues.With(network.DriverOpts, given);
                     break;
                 case "ip" or "ip6" or "mac-address" or "gw-priority":
-                    throw new FormatException($"{key} is for single containers: the tasks of a service get theirs from "
-                        + "the managers");
+                    throw new FormatException($"{key} applies only to standalone containers: the managers assign it "
+                        + "for the tasks of a service");
                 default:
-                    throw new FormatException($"unknown key \"{key}\": known are name, alias, driver-opt");
+                    throw new FormatException($"unknown key \"{key}\": valid keys are name, alias, driver-opt");
             }
         }
         network.Aliases = aliases.Count > 0 ? aliases : null;
@@ -79,9 +79,9 @@ public static class NetworkSyntax
             throw new FormatException($"{flag} {text}: \"{address}\" is not an IP address");
         return pools.Find(pool => IPNetwork.TryParse(pool.Subnet, out var subnet) && subnet.Contains(parsed))
             ?? throw new FormatException($"{flag} {text}: "
-                + (pools.Count == 0 ? "it needs the --subnet that it is in" : "no --subnet has this address"));
+                + (pools.Count == 0 ? "requires a --subnet that contains it" : "no --subnet contains this address"));
     }
 
     private static FormatException Twice(string flag, string text, IpamPoolDto pool) =>
-        new($"{flag} {text}: the subnet {pool.Subnet} has one already");
+        new($"{flag} {text}: {flag} was already given for the subnet {pool.Subnet}");
 }

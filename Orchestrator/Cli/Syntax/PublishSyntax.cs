@@ -50,7 +50,7 @@ public static class PublishSyntax
                 return;
             default:
                 throw new FormatException(
-                    $"unknown key \"{key}\": known are published, target, protocol, mode, host_ip");
+                    $"unknown key \"{key}\": valid keys are published, target, protocol, mode, host_ip");
         }
     }
 
@@ -70,8 +70,8 @@ public static class PublishSyntax
         var protocol = slash < 0 ? "tcp" : ParseProtocol(text[(slash + 1)..]);
         var parts = (slash < 0 ? text : text[..slash]).Split(':');
         if (parts.Length > 2)
-            throw new FormatException("an address cannot be chosen for a port of every node, but for one of those "
-                + "that run a task: write it like published=8080,target=80,mode=host,host_ip=192.168.1.10");
+            throw new FormatException("a host IP address requires mode=host and cannot be used with the routing "
+                + "mesh: write it like published=8080,target=80,mode=host,host_ip=192.168.1.10");
         var target = ParseRange(parts[^1]);
         return parts.Length == 1 ? Expand(target, null, protocol) : Expand(target, ParseRange(parts[0]), protocol);
     }

@@ -35,12 +35,12 @@ public static class ResourceSyntax
     }
 
     private static string Hint(string name) =>
-        Suggestions.DidYouMean(name, UlimitNames) ?? $"known are {string.Join(", ", UlimitNames)}";
+        Suggestions.DidYouMean(name, UlimitNames) ?? $"valid limits are {string.Join(", ", UlimitNames)}";
 
     private static long ParseLimit(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var limit) && limit >= -1
             ? limit
-            : throw new FormatException($"\"{text}\" is not a limit: use a number, or -1 for none");
+            : throw new FormatException($"\"{text}\" is not a valid limit: use a number, or -1 for unlimited");
 
     /// <summary><c>gpu=2</c>.</summary>
     public static GenericResourceDto ParseGeneric(string text)

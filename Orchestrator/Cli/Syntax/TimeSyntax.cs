@@ -29,12 +29,12 @@ public static class TimeSyntax
         {
             var age = DurationSyntax.ParseNanoseconds(text);
             return age <= TimeSpan.TicksPerDay * TimeSpan.NanosecondsPerTick * 36500L ? age
-                : throw new FormatException("longer than a century");
+                : throw new FormatException("the duration is longer than 100 years");
         }
         catch (FormatException)
         {
             throw new FormatException(
-                $"\"{text}\" is not a time: write it like 10m, 2026-11-20T17:00:00Z or Unix seconds");
+                $"\"{text}\" is not a valid time: write it like 10m, 2026-11-20T17:00:00Z or Unix seconds");
         }
     }
 

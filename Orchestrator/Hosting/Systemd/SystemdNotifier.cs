@@ -91,10 +91,10 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
         return line.Length <= LongestStatus ? line : line[..LongestStatus];
     }
 
-    [LoggerMessage(LogLevel.Warning, "systemd could not be told {Message}: {Reason}")]
+    [LoggerMessage(LogLevel.Warning, "Cannot send {Message} to systemd: {Reason}")]
     private partial void NotSent(string message, string reason);
 
     [LoggerMessage(LogLevel.Critical,
-        "The daemon is not healthy: no beat for systemd, which will restart it within {Period}")]
+        "The daemon is unhealthy and stopped its watchdog heartbeats. systemd will restart it within {Period}")]
     private partial void BeatWithheld(TimeSpan period);
 }

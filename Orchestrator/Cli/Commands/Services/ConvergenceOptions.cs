@@ -9,9 +9,9 @@ internal static class ConvergenceOptions
 {
     public static IEnumerable<Option> Flags() =>
     [
-        Flag.Switch("--detach", "Do not wait until it has converged", "-d"),
-        Flag.Switch("--quiet", "Wait, but show no progress", "-q"),
-        Flag.Text("--timeout", "Wait at most this long; exit code 6 when it has not converged by then", "duration"),
+        Flag.Switch("--detach", "Return immediately instead of waiting for convergence", "-d"),
+        Flag.Switch("--quiet", "Do not show progress while waiting", "-q"),
+        Flag.Text("--timeout", "Maximum time to wait for convergence; exits with code 6 on timeout", "duration"),
     ];
 
     /// <param name="service">id or name</param>

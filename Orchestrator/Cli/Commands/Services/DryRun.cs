@@ -23,14 +23,15 @@ internal static class DryRun
 
     private static void Write(TextWriter output, PlacementPlanDto plan)
     {
-        output.WriteLine($"Nothing is created. {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} fit now"
-            + (plan.Next.Strategy == "random" ? "; strategy random: another draw differs" : ""));
+        output.WriteLine($"Nothing was created. {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} "
+            + "can be scheduled now"
+            + (plan.Next.Strategy == "random" ? "; with the random strategy, the actual placement may differ" : ""));
         if (plan.Nodes.Count > 0)
             WriteNodes(output, plan.Nodes);
         if (plan.Placed < plan.Tasks)
         {
             output.WriteLine();
-            output.WriteLine($"The next, after these: {DecisionText.Sentence(plan.Next)}");
+            output.WriteLine($"Next task after these: {DecisionText.Sentence(plan.Next)}");
             WritePushedOut(output, plan.PushedOut ?? []);
         }
         DecisionText.Write(output, plan.Next);
@@ -39,9 +40,9 @@ internal static class DryRun
     private static void WritePushedOut(TextWriter output, IReadOnlyList<PushedOutDto> made)
     {
         foreach (var one in made.Take(MostNodes))
-            output.WriteLine($"One would push out, on {one.Name}: {string.Join(", ", one.Tasks)}");
+            output.WriteLine($"A task on {one.Name} would preempt: {string.Join(", ", one.Tasks)}");
         if (made.Count > MostNodes)
-            output.WriteLine($"and {made.Count - MostNodes} more would push out others");
+            output.WriteLine($"and {made.Count - MostNodes} more would preempt other tasks");
     }
 
     private static void WriteNodes(TextWriter output, IReadOnlyList<PlannedNodeDto> nodes)

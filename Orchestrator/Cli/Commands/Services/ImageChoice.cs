@@ -60,18 +60,19 @@ internal static class ImageChoice
             if ((!isDenied || !isNamed) && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
             {
                 container.Image = before; // else all tasks would be replaced because a registry is away
-                run.Error.WriteLine($"Warning: {asked} stays what it was: {e.Message}");
+                run.Error.WriteLine($"Warning: {asked} keeps its previous digest: {e.Message}");
             }
             else
             {
                 if (isNamed && spec.TaskTemplate?.Placement is { } placement)
                     placement.Platforms = null; // what the tag means now may have others
-                run.Error.WriteLine($"Warning: {asked} is not pinned: {e.Message}. "
-                    + "Each node asks for the tag itself, so tasks may run different versions of it.");
+                run.Error.WriteLine($"Warning: {asked} is not pinned to a digest: {e.Message}. "
+                    + "Each node resolves the tag itself, so tasks may run different versions of the image.");
             }
             if (isDenied && auth is null)
                 run.Error.WriteLine(
-                    $"  With credentials it may be: swarmnet login {image.Registry}, then {ImageFlags.WithAuth}");
+                    $"  The registry may require credentials: run swarmnet login {image.Registry}, "
+                    + $"then use {ImageFlags.WithAuth}");
         }
         catch (CliException e) when (e.Status == 501)
         {
@@ -93,7 +94,7 @@ internal static class ImageChoice
         var registry = ImageName.TryParse(image, out var name) ? name.Registry : null;
         if (registry is not null && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
             return found.ToHeader();
-        run.Error.WriteLine($"Warning: there are no credentials for {registry ?? image}: swarmnet login stores some.");
+        run.Error.WriteLine($"Warning: no credentials are stored for {registry ?? image}. Run swarmnet login.");
         return RegistryCredentials.None;
     }
 }

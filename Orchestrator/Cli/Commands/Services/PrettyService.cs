@@ -118,7 +118,7 @@ internal static class PrettyService
             var target = file.File?.Name ?? "";
             text.Line(
                 name, $"{file.Name} -> {(target.StartsWith('/') ? "" : directory)}{target}"
-                    + (file.Follow == false ? " (stays with its version)" : ""), 1);
+                    + (file.Follow == false ? " (pinned to its version)" : ""), 1);
         }
     }
 

@@ -19,9 +19,10 @@ internal static class ServiceCreate
         StopsAtFirstArgument = true,
         Flags =
         [
-            .. SpecBuilder.CreateOptions(), .. ConvergenceOptions.Flags(),
-            Flag.Switch("--dry-run", "Create nothing: show where its tasks would go; exit code 1 when some do not fit"),
-            Flag.Format("table or json, with --dry-run"),
+            .. SpecBuilder.CreateOptions(), .. ConvergenceOptions.Flags().In(FlagSection.Output),
+            Flag.Switch("--dry-run", "Show where the tasks would be placed without creating the service; "
+                + "exits with code 1 if some do not fit").In(FlagSection.General),
+            Flag.Format("table or json, with --dry-run").In(FlagSection.Output),
         ],
     };
 
@@ -29,7 +30,7 @@ internal static class ServiceCreate
     {
         ConvergenceOptions.Timeout(run);
         if (run.Has("--format") && !run.IsOn("--dry-run"))
-            throw CliException.Usage("--format goes with --dry-run only");
+            throw CliException.Usage("--format requires --dry-run");
         var spec = await SpecBuilder.CreateAsync(run, ct);
         var auth = await ImageChoice.MakeAsync(run, spec, before: null, ct);
         if (run.IsOn("--dry-run"))

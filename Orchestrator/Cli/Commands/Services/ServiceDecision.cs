@@ -4,11 +4,11 @@ namespace Orchestrator.Cli.Commands.Services;
 internal static class ServiceDecision
 {
     public static CliCommand BuildPromote() => Build(
-        "promote", "Let an update go on that waits after its first tasks (--update-canary), or was paused.",
+        "promote", "Continue an update that is paused or is waiting after its canary tasks (--update-canary).",
         isBack: false);
 
     public static CliCommand BuildAbort() => Build(
-        "abort", "Take back an update that is under way or paused: all tasks are again what they were before it.",
+        "abort", "Cancel an update that is in progress or paused, and roll all tasks back.",
         isBack: true);
 
     private static CliCommand Build(string verb, string summary, bool isBack) =>

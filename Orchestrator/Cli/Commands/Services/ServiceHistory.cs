@@ -6,7 +6,7 @@ namespace Orchestrator.Cli.Commands.Services;
 internal static class ServiceHistory
 {
     public static CliCommand Build() => new(
-        "service history", "Show the revisions of a service that are kept, and what each changed.", RunAsync)
+        "service history", "List the stored revisions of a service and the changes in each.", RunAsync)
     {
         Examples = ["swarmnet service history web", "swarmnet service rollback --to 3 web"],
         Usage = "SERVICE",

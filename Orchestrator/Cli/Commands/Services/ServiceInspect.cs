@@ -4,7 +4,7 @@ namespace Orchestrator.Cli.Commands.Services;
 
 internal static class ServiceInspect
 {
-    public static CliCommand Build() => new("service inspect", "Show everything about services.", RunAsync)
+    public static CliCommand Build() => new("service inspect", "Show the details of services.", RunAsync)
     {
         Examples =
         [

@@ -21,7 +21,7 @@ internal static class ServiceLogs
         Flags =
         [
             .. LogView.Flags(),
-            Flag.Text("--task", "Only of the tasks with this slot, on this node, or with this id", "task"),
+            Flag.Text("--task", "Only show logs of the tasks with this slot, node or ID", "task"),
         ],
     };
 

@@ -2,7 +2,7 @@ namespace Orchestrator.Cli.Commands.Services;
 
 internal static class ServiceRemove
 {
-    public static CliCommand Build() => new("service rm", "Remove services; their tasks stop.", RunAsync)
+    public static CliCommand Build() => new("service rm", "Remove services and stop their tasks.", RunAsync)
     {
         Examples = ["swarmnet service rm web"],
         Names = ServiceClient.Kind,

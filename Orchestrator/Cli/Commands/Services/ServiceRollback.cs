@@ -3,7 +3,7 @@ namespace Orchestrator.Cli.Commands.Services;
 internal static class ServiceRollback
 {
     public static CliCommand Build() =>
-        new("service rollback", "Go back to what a service was before its last change.", RunAsync)
+        new("service rollback", "Roll a service back to its previous revision or to an earlier one.", RunAsync)
     {
         Examples = ["swarmnet service rollback web", "swarmnet service rollback --to 3 web"],
         Usage = "SERVICE",
@@ -13,7 +13,7 @@ internal static class ServiceRollback
         Flags =
         [
             .. ConvergenceOptions.Flags(),
-            Flag.Text("--to", "Go back to this revision: see swarmnet service history", "revision"),
+            Flag.Text("--to", "Revision to roll back to; see swarmnet service history", "revision"),
         ],
     };
 

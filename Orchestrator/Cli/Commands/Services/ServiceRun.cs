@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Services;
 internal static class ServiceRun
 {
     public static CliCommand Build() =>
-        new("service run", "Run a job once more, and wait for its end.", RunAsync)
+        new("service run", "Run a job again, and wait for it to finish.", RunAsync)
     {
         Examples = ["swarmnet service run backup", "swarmnet service run -d backup && swarmnet service wait backup"],
         Usage = "SERVICE",
@@ -22,7 +22,7 @@ internal static class ServiceRun
         var service = await NameSearch.ServiceAsync(run, name, ct);
         if (service.JobStatus is null)
             throw new CliException(
-                ExitCode.Failed, $"service {name} is no job: its tasks run until it is removed", null,
+                ExitCode.Failed, $"service {name} is not a job: its tasks run until it is removed", null,
                 $"Replace its tasks: swarmnet service update --force {name}");
         service.Spec.Task().ForceUpdate++;
         await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, auth: null, ct);

@@ -8,7 +8,7 @@ internal static class ServiceScale
     private sealed record Target(string Service, ulong Replicas);
 
     public static CliCommand Build() =>
-        new("service scale", "Set the number of tasks of services, and wait until they run.", RunAsync)
+        new("service scale", "Set the number of replicas of services, and wait until they converge.", RunAsync)
     {
         Examples = ["swarmnet service scale web=5", "swarmnet service scale web=5 worker=0"],
         Usage = "SERVICE=REPLICAS [SERVICE=REPLICAS...]",
@@ -63,6 +63,6 @@ internal static class ServiceScale
         else
             throw new CliException(
                 ExitCode.Failed, $"service {target.Service} runs one task on each node, so it cannot be scaled", null,
-                "Choose the nodes instead: swarmnet service update --constraint-add …");
+                "Restrict its nodes instead: swarmnet service update --constraint-add …");
     }
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Services;
 internal static class ServiceTasks
 {
     public static CliCommand Build() => new(
-        "service ps", "List the tasks of services, with the reason where one does not run.", RunAsync)
+        "service ps", "List the tasks of services, with the reason for any that are not running.", RunAsync)
     {
         Examples = ["swarmnet service ps web",
             "swarmnet service ps web --filter desired-state=running --format '{{.Name}} {{.Node}}'"],
@@ -13,7 +13,7 @@ internal static class ServiceTasks
         Flags =
         [
             Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
-            Flag.Quiet("Only print task ids"),
+            Flag.Quiet("Only print task IDs"),
         ],
     };
 

@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Services;
 internal static class ServiceUpdate
 {
     public static CliCommand Build() =>
-        new("service update", "Change a service, and wait until the change is through.", RunAsync)
+        new("service update", "Update a service, and wait until the update has finished.", RunAsync)
     {
         Examples =
         [
@@ -19,8 +19,9 @@ internal static class ServiceUpdate
         Completes = ServiceClient.Kind,
         Flags =
         [
-            .. SpecBuilder.UpdateOptions(), .. ConvergenceOptions.Flags(),
-            Flag.Switch("--dry-run", "Change nothing: show what would be changed, and how many tasks replaced"),
+            .. SpecBuilder.UpdateOptions(), .. ConvergenceOptions.Flags().In(FlagSection.Output),
+            Flag.Switch("--dry-run", "Show the changes and how many tasks they would replace, without applying them")
+                .In(FlagSection.General),
         ],
     };
 
@@ -31,7 +32,7 @@ internal static class ServiceUpdate
         var service = await NameSearch.ServiceAsync(run, name, ct);
         var rollback = run.IsOn("--rollback");
         if (rollback && run.IsOn("--dry-run"))
-            throw CliException.Usage("--dry-run and --rollback exclude each other", null,
+            throw CliException.Usage("--dry-run and --rollback are mutually exclusive", null,
                 $"See: swarmnet service history {name}");
         string? auth = null;
         if (!rollback)

@@ -58,7 +58,7 @@ internal static class ServiceUpdateCalls
             var published = port.PublishedPort == 0 ? "" : $"published={port.PublishedPort},";
             throw new CliException(
                 e.ExitCode, e.Message, e.Where,
-                $"Publish it on the hosts: --publish {published}target={port.TargetPort},mode=host");
+                $"Publish the port in host mode: --publish {published}target={port.TargetPort},mode=host");
         }
     }
 }

@@ -10,8 +10,8 @@ internal static class ServiceWait
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     public static CliCommand Build() => new(
-        "service wait", "Wait until the last run of a job has ended, and print the exit code of its tasks: 0, or that "
-        + "of the one that failed last.", RunAsync)
+        "service wait", "Wait for the latest run of a job to finish, and print its exit code: 0, or the code of the "
+        + "last failed task.", RunAsync)
     {
         Examples = ["swarmnet service wait migrate", "swarmnet service wait --exit-code --timeout 10m migrate"],
         Usage = "SERVICE",
@@ -20,8 +20,8 @@ internal static class ServiceWait
         Completes = ServiceClient.Kind,
         Flags =
         [
-            Flag.Switch("--exit-code", "End with that code too (default 0, or 1 when it failed)"),
-            Flag.Text("--timeout", "Wait at most this long; exit code 6 when it has not ended by then", "duration"),
+            Flag.Switch("--exit-code", "Exit with the job's exit code (default: 0 on success, 1 on failure)"),
+            Flag.Text("--timeout", "Maximum time to wait for the job; exits with code 6 on timeout", "duration"),
         ],
     };
 
@@ -31,7 +31,7 @@ internal static class ServiceWait
         var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
         if (service.JobStatus is null)
             throw new CliException(ExitCode.Failed,
-                $"service {service.Spec.Name} is no job: it runs until it is removed", null,
+                $"service {service.Spec.Name} is not a job: it runs until it is removed", null,
                 $"See whether all of its tasks run: swarmnet service ps {service.Spec.Name}");
         using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, run.Context.Clock, ct);
         try
@@ -40,8 +40,8 @@ internal static class ServiceWait
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new CliException(ExitCode.NotConverged, $"job {service.Spec.Name} has not ended in time", null,
-                $"It goes on in the background. See: swarmnet service ps {service.Spec.Name}");
+            throw new CliException(ExitCode.NotConverged, $"job {service.Spec.Name} did not finish in time", null,
+                $"The job continues in the background. See: swarmnet service ps {service.Spec.Name}");
         }
     }
 

@@ -18,8 +18,8 @@ internal static class SpecChanges
         foreach (var change in plan.Changes)
             output.WriteLine(Line(change));
         output.WriteLine(plan.RunsAgain
-            ? "Nothing is changed. The job would run once more."
-            : $"Nothing is changed. {plan.Replaced} of {DecisionText.Count(plan.Tasks, "task")} would be replaced.");
+            ? "Nothing was changed. The job would run again."
+            : $"Nothing was changed. {plan.Replaced} of {DecisionText.Count(plan.Tasks, "task")} would be replaced.");
     }
 
     /// <summary><c>Image: app:1 -> app:2</c>, by the last two parts of the field's name where nothing better is said.

@@ -3,7 +3,7 @@ namespace Orchestrator.Cli.Commands.Swarm;
 internal static class ClusterCertificate
 {
     public static CliCommand Build() =>
-        new("swarm ca", "Show the certificate that every node trusts, as PEM.", RunAsync)
+        new("swarm ca", "Show the cluster's root CA certificate in PEM format.", RunAsync)
     {
         Examples = ["swarmnet swarm ca > ca.crt"],
     };

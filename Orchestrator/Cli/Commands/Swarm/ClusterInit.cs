@@ -5,25 +5,26 @@ namespace Orchestrator.Cli.Commands.Swarm;
 
 internal static class ClusterInit
 {
-    public static CliCommand Build() => new("init", "Start a cluster: this host becomes its first manager.", RunAsync)
+    public static CliCommand Build() => new("init", "Create a cluster with this host as its first manager.", RunAsync)
     {
         Examples =
         [
             "swarmnet init", "swarmnet init --advertise-addr 192.168.1.10",
-            "swarmnet init --force-new-cluster   # on a manager, when most managers are lost for good",
+            "swarmnet init --force-new-cluster   # on a manager, after a permanent loss of quorum",
         ],
         Flags =
         [
-            Flag.Text("--advertise-addr", "Address that the other hosts reach this one at, IP[:PORT]", "address"),
-            Flag.Text("--listen-addr", "Address to listen on (default 0.0.0.0:2377)", "address"),
-            Flag.Text("--availability", "active, pause or drain (default active)"),
-            Flag.Text("--data-path-addr", "Address or interface for the traffic of networks (default: the one above)",
+            Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
+            Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
+            Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
+            Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
                 "address"),
-            Flag.Text("--data-path-port", "UDP port for the traffic of networks (default 4789)", "uint"),
-            Flag.List("--default-addr-pool", "Networks get their subnets of these (default 10.0.0.0/8)", "subnet"),
-            Flag.Text("--default-addr-pool-mask-length", "Size of such a subnet, as prefix (default 24)", "int"),
+            Flag.Text("--data-path-port", "UDP port for overlay traffic (default 4789)", "uint"),
+            Flag.List("--default-addr-pool", "Address pool for the subnets of networks (default 10.0.0.0/8)", "subnet"),
+            Flag.Text("--default-addr-pool-mask-length", "Prefix length of subnets from the address pool (default 24)",
+                "int"),
             .. ClusterSettings.Options(),
-            Flag.Switch(Force, "Go on with the cluster of this manager, with it as the only manager"),
+            Flag.Switch(Force, "Recover the cluster from this manager's state, with it as the only manager"),
         ],
     };
 
@@ -60,7 +61,7 @@ internal static class ClusterInit
         run.Error.WriteLine();
         await JoinTokenCommand.PrintAsync(run, JoinTokenCommand.Worker, ct);
         run.Error.WriteLine();
-        run.Error.WriteLine("A first service: swarmnet service create --name web --replicas 3 IMAGE");
+        run.Error.WriteLine("Create a first service: swarmnet service create --name web --replicas 3 IMAGE");
         return ExitCode.Ok;
     }
 
@@ -76,7 +77,7 @@ internal static class ClusterInit
             var managers = nodes.Where(node => node.ManagerStatus is not null).ToArray();
             if (managers.Length > 1 && managers.FirstOrDefault(node => node.ManagerStatus!.Leader) is { } leader)
                 run.Error.WriteLine($"Warning: the cluster has a leader, {leader.Description.Hostname}, and works "
-                    + "without force. This cuts the other managers off.");
+                    + "without --force-new-cluster. Forcing a new cluster disconnects the other managers.");
         }
         catch (CliException)
         {
@@ -86,11 +87,12 @@ internal static class ClusterInit
 
     private static void WriteForced(TextWriter error, string id)
     {
-        error.WriteLine($"The cluster goes on with this host, node {id}, as its only manager.");
-        error.WriteLine("Services, nodes and tokens are as this manager knew them. The other managers are workers");
-        error.WriteLine("now, for ever: one that is started again hears it from this host, or leaves and joins again:");
+        error.WriteLine($"The cluster continues with this host, node {id}, as its only manager.");
+        error.WriteLine("Services, nodes and tokens are as this manager last stored them. The other managers are");
+        error.WriteLine("permanently demoted to workers. A former manager that restarts learns this from this host.");
+        error.WriteLine("Otherwise, run this command on it and join it again:");
         error.WriteLine("  swarmnet leave --force");
-        error.WriteLine("Start them one at a time: most of them together would go on as the old cluster.");
-        error.WriteLine("Make more managers soon: swarmnet node promote NODE, or swarmnet join-token manager");
+        error.WriteLine("Start the former managers one at a time: a quorum of them would continue as the old cluster.");
+        error.WriteLine("Add more managers soon: swarmnet node promote NODE, or swarmnet join-token manager");
     }
 }

@@ -16,11 +16,11 @@ internal static class ClusterJoinCommand
         MaxArguments = 1,
         Flags =
         [
-            Flag.Text("--token", "The token that \"swarmnet join-token\" shows; it decides the role", "token"),
-            Flag.Text("--advertise-addr", "Address that the other hosts reach this one at, IP[:PORT]", "address"),
-            Flag.Text("--listen-addr", "Address to listen on (default 0.0.0.0:2377)", "address"),
-            Flag.Text("--availability", "active, pause or drain (default active)"),
-            Flag.Text("--data-path-addr", "Address or interface for the traffic of networks (default: the one above)",
+            Flag.Text("--token", "Join token from \"swarmnet join-token\"; determines the node's role", "token"),
+            Flag.Text("--advertise-addr", "Address at which other nodes reach this node, IP[:PORT]", "address"),
+            Flag.Text("--listen-addr", "Address to listen on for cluster traffic (default 0.0.0.0:2377)", "address"),
+            Flag.Text("--availability", "Availability of this node: active, pause or drain (default active)"),
+            Flag.Text("--data-path-addr", "Address or interface for overlay traffic (default: the advertised address)",
                 "address"),
         ],
     };
@@ -30,7 +30,7 @@ internal static class ClusterJoinCommand
         if (run.Text("--token") is not { Length: > 0 } token)
             throw CliException.Usage(
                 "the join token is missing", "in \"swarmnet join\"",
-                "Ask a manager for the whole line: swarmnet join-token worker");
+                "To get the full join command, run this on a manager: swarmnet join-token worker");
         var request = new SwarmJoinDto
         {
             ListenAddr = run.Text("--listen-addr"),

@@ -27,14 +27,15 @@ internal static class ClusterLabels
 
     public static IEnumerable<Option> Options() =>
     [
-        Flag.Text("--strategy", "How to choose among nodes that fit: spread, binpack, random (default spread)",
+        Flag.Text("--strategy", "Strategy for choosing among eligible nodes: spread, binpack, random (default spread)",
             "strategy"),
-        Flag.Text("--overcommit", "Share of CPU and memory promised beyond what nodes have, 0.1 = a tenth (default 0)",
-            "decimal"),
-        Flag.Text(Suspect, "Silence after which a node gets no new tasks (default: two heartbeats)", "duration"),
-        Flag.Text(Down, "Silence after which a node counts as lost (default: three heartbeats)", "duration"),
-        Flag.Text(Reschedule, "When the tasks of a lost node run elsewhere, unless their service says it (default 0s)",
-            "never|duration"),
+        Flag.Text("--overcommit", "Fraction by which reservations may exceed a node's CPU and memory; 0.1 is 10% "
+            + "(default 0)", "decimal"),
+        Flag.Text(Suspect, "Heartbeat timeout after which a node gets no new tasks (default: two heartbeats)",
+            "duration"),
+        Flag.Text(Down, "Heartbeat timeout after which a node is marked down (default: three heartbeats)", "duration"),
+        Flag.Text(Reschedule, "Delay before tasks of a down node are replaced, unless their service sets --reschedule "
+            + "(default 0s)", "never|duration"),
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false; true in upgraded clusters)"),
     ];
@@ -61,5 +62,5 @@ internal static class ClusterLabels
         decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
             && share <= MostOvercommit
             ? share
-            : throw new FormatException($"need a number from 0 to {MostOvercommit}, as in 0.1");
+            : throw new FormatException($"expected a number from 0 to {MostOvercommit}, such as 0.1");
 }

@@ -7,10 +7,10 @@ internal static class ClusterLeave
     /// <summary>Tasks are stopped first, within 60 s.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    public static CliCommand Build() => new("leave", "Take this host out of its cluster; its tasks stop.", RunAsync)
+    public static CliCommand Build() => new("leave", "Remove this host from its cluster and stop its tasks.", RunAsync)
     {
         Examples = ["swarmnet leave"],
-        Flags = [Flag.Switch("--force", "Leave even as a manager, whatever the cluster loses by it", "-f")],
+        Flags = [Flag.Switch("--force", "Leave even as a manager, which can lose quorum or the cluster state", "-f")],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)

@@ -10,11 +10,12 @@ internal static class ClusterSettings
     public static IEnumerable<Option> Options() =>
     [
         .. ClusterLabels.Options(),
-        Flag.Text("--task-history-limit", "Ended tasks that are kept for each slot (default 5)", "int"),
-        Flag.Text("--cert-expiry", "How long the nodes' certificates are valid (default 2160h)", "duration"),
-        Flag.Text("--dispatcher-heartbeat", "Time between two signs of life of a node (default 1s)", "duration"),
-        Flag.Text("--snapshot-interval", "Entries of the managers' log between two snapshots (default 10000)", "uint"),
-        Flag.Switch("--autolock", "Ask for a key when a manager starts again"),
+        Flag.Text("--task-history-limit", "Number of finished tasks to keep per slot (default 5)", "int"),
+        Flag.Text("--cert-expiry", "Validity period of node certificates (default 2160h)", "duration"),
+        Flag.Text("--dispatcher-heartbeat", "Interval between node heartbeats (default 1s)", "duration"),
+        Flag.Text("--snapshot-interval", "Number of Raft log entries between snapshots (default 10000).\n"
+            + "A daemon's own --raft-snapshot-entries overrides it.", "uint"),
+        Flag.Switch("--autolock", "Not supported: a request to enable manager autolock is always refused"),
     ];
 
     /// <returns>whether there was anything to set</returns>

@@ -2,7 +2,7 @@ namespace Orchestrator.Cli.Commands.Swarm;
 
 internal static class ClusterUpdate
 {
-    public static CliCommand Build() => new("update", "Change settings of the cluster.", RunAsync)
+    public static CliCommand Build() => new("update", "Update the cluster settings.", RunAsync)
     {
         Examples = ["swarmnet update --strategy binpack", "swarmnet update --overcommit 0.1"],
         Flags = [.. ClusterSettings.Options()],
@@ -15,7 +15,7 @@ internal static class ClusterUpdate
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
         await run.Api.UpdateSwarmAsync(swarm, ct);
         run.Error.WriteLine(
-            "The cluster is updated. Tasks stay where they are, unless a node may promise less than it did.");
+            "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");
         return ExitCode.Ok;
     }
 }

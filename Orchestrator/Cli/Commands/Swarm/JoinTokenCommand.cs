@@ -9,7 +9,7 @@ internal static class JoinTokenCommand
     public const string Manager = "manager";
 
     public static CliCommand Build() =>
-        new("join-token", "Show the line that lets a host join, or replace its token.", RunAsync)
+        new("join-token", "Show the command that joins a host to the cluster, or rotate the join token.", RunAsync)
     {
         Examples = ["swarmnet join-token worker", "swarmnet join-token --rotate manager"],
         Usage = "worker|manager",
@@ -18,7 +18,7 @@ internal static class JoinTokenCommand
         Choices = [Worker, Manager],
         Flags =
         [
-            Flag.Switch("--rotate", "Replace the token: the old one lets nobody in any more"),
+            Flag.Switch("--rotate", "Rotate the join token; the old token stops working"),
             Flag.Quiet("Only print the token"),
         ],
     };
@@ -62,11 +62,11 @@ internal static class JoinTokenCommand
     {
         var swarm = await run.Api.GetSwarmAsync(ct);
         await run.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
-        run.Error.WriteLine($"The {role} join token is replaced.");
+        run.Error.WriteLine($"The {role} join token was rotated.");
     }
 
     private static string TokenOf(SwarmDto swarm, string role) =>
         (role == Manager ? swarm.JoinTokens?.Manager : swarm.JoinTokens?.Worker) is { Length: > 0 } token
             ? token
-            : throw new CliException(ExitCode.Failed, $"the daemon shows no {role} join token");
+            : throw new CliException(ExitCode.Failed, $"the daemon returned no {role} join token");
 }
