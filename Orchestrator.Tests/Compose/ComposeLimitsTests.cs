@@ -74,8 +74,8 @@ public sealed class ComposeLimitsTests
         Assert.That(ProblemsOf(text, new string('x', 100_000)), Has.Some.Contains("longer than 1000000 characters"));
     }
 
-    [TestCase("[", "]", "nested in more than 64")]
-    [TestCase("{a: ", "}", "nested in more than 64")]
+    [TestCase("[", "]", "nested more than 64")]
+    [TestCase("{a: ", "}", "nested more than 64")]
     [TestCase("${A:-", "}", "more than 16 variables are nested")]
     public void Deep_nesting_is_refused(string open, string close, string problem)
     {
@@ -85,14 +85,14 @@ public sealed class ComposeLimitsTests
 
     [TestCase("include: [compose.yml]\nservices: {}", "includes itself")]
     [TestCase("services: { a: { extends: b }, b: { extends: a } }", "extends itself")]
-    [TestCase("services: { a: { image: x, depends_on: [b] }, b: { image: x, depends_on: [a] } }", "waits for itself")]
-    [TestCase("services: { a: &a { image: x, deploy: *a } }", "no &a ends before it")]
+    [TestCase("services: { a: { image: x, depends_on: [b] }, b: { image: x, depends_on: [a] } }", "depends on itself")]
+    [TestCase("services: { a: &a { image: x, deploy: *a } }", "before anchor &a is fully defined")]
     public void Rings_are_found(string text, string problem) =>
         Assert.That(ProblemsOf(text), Has.Some.Contains(problem));
 
     [Test]
     public void A_file_that_is_too_large_is_not_looked_at() =>
-        Assert.That(ProblemsOf(new string('#', 1_000_001)), Has.Some.Contains("1000000 are the most"));
+        Assert.That(ProblemsOf(new string('#', 1_000_001)), Has.Some.Contains("the limit is 1000000 bytes"));
 
     [Test]
     public void Files_of_other_editors_are_read()

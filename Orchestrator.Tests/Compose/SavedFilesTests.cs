@@ -40,10 +40,10 @@ public sealed class SavedFilesTests
             [.. encoding.GetPreamble(), .. encoding.GetBytes(text.ReplaceLineEndings(lineEnd))];
     }
 
-    [TestCase("    image:", "\timage:", "compose.yml:3: this line is indented with a tab: YAML takes spaces only")]
-    [TestCase("    image:", "\u00a0\u00a0\u00a0\u00a0image:", "compose.yml:3: a space here is a non-breaking one")]
-    [TestCase("image: nginx", "image:\u00a0nginx", "compose.yml:3: a space here is a non-breaking one")]
-    [TestCase("web:\n    image: nginx", "web: { image:\u00a0nginx }", "compose.yml:2: a space here is a non-breaking one")]
+    [TestCase("    image:", "\timage:", "compose.yml:3: this line is indented with a tab: YAML allows only spaces")]
+    [TestCase("    image:", "\u00a0\u00a0\u00a0\u00a0image:", "compose.yml:3: this line contains a non-breaking space")]
+    [TestCase("image: nginx", "image:\u00a0nginx", "compose.yml:3: this line contains a non-breaking space")]
+    [TestCase("web:\n    image: nginx", "web: { image:\u00a0nginx }", "compose.yml:2: this line contains a non-breaking space")]
     public void What_the_eye_does_not_see_is_named(string typed, string instead, string problem) => Assert.That(
         () => Plan(Utf8(Compose.Replace(typed, instead, StringComparison.Ordinal)), []),
         Throws.TypeOf<ComposeException>().With.Message.StartsWith(problem));
@@ -51,17 +51,17 @@ public sealed class SavedFilesTests
     [Test]
     public void Quotes_of_word_processors_are_told() => Assert.That(
         Plan(Utf8("services:\n  web:\n    image: nginx\n    user: “ann”\n    hostname: '‘a’'\n"), []).Warnings.Single().ToString(),
-        Does.StartWith("compose.yml:4: warning: these quotes are part of the text"));
+        Does.StartWith("compose.yml:4: warning: typographic quotes become part of the value"));
 
     [Test]
     public void An_empty_file_is_called_so() => Assert.That(
-        () => Plan([], []), Throws.TypeOf<ComposeException>().With.Message.Contains("here is nothing: a Compose file begins with services:"));
+        () => Plan([], []), Throws.TypeOf<ComposeException>().With.Message.Contains("the file is empty: a Compose file must be a map"));
 
     [Test]
     public void A_password_with_a_dollar_is_not_repeated() => Assert.That(
         () => Plan(Utf8("services:\n  web:\n    image: nginx\n    environment:\n      PASSWORD: hunter${\n"), []),
         Throws.TypeOf<ComposeException>().With.Message.EqualTo(
-            "compose.yml:5: services.web.environment.PASSWORD: ${ needs the name of a variable; a $ that is no variable is written $$"));
+            "compose.yml:5: services.web.environment.PASSWORD: ${ must be followed by a variable name; write $$ for a literal $"));
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 

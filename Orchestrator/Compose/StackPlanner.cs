@@ -37,7 +37,7 @@ public static class StackPlanner
     {
         root.Text("version");
         root.Text("name");
-        root.Ignore("models", "name a service that has the model");
+        root.Ignore("models", "run the model as a service instead");
         var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
         var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
         var stack = new Stack(root, input.Name, reading, services);
@@ -67,7 +67,7 @@ public static class StackPlanner
             var folder = paths.IsEmpty ? input.Folder : Path.GetDirectoryName(paths[0]) ?? "/";
             var given = new ComposePlace(sources.Describe(folder, folder), 0);
             if (paths.IsEmpty)
-                throw problems.Fatal(given, "no Compose file is named");
+                throw problems.Fatal(given, "no Compose file is specified");
             var named = new Dictionary<string, string?> { [NameVariable] = input.Name };
             var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }
                 .Within([Path.Join(folder, ProjectVariables.DefaultFile)], given, sources, problems);

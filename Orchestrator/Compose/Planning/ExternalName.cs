@@ -24,8 +24,8 @@ internal static class ExternalName
         }
         foreach (var entry in thing.Entries)
             if (entry.Key is not (External or Name) && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
-                thing.Error(entry.Key, "an external one was made by others, and is taken as it is: leave this out, or "
-                    + "leave out external");
+                thing.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
+                    + "either this key or external");
         return name ?? key;
     }
 }

@@ -20,8 +20,8 @@ internal static class FileBits
         // People mean an octal number; what Docker's tools print is a decimal one.
         if (bits is not null && section.Find(Key) is YamlText { IsQuoted: false, Text: [not '0', ..] text }
             && uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
-            section.Warning(Key, $"{text} is taken for 0{text}, and docker takes it for "
-                + $"0{Convert.ToString(number, 8)}: write the one that is meant");
+            section.Warning(Key, $"swarmnet reads {text} as octal 0{text}, but docker reads it as decimal (octal "
+                + $"0{Convert.ToString(number, 8)}): write the intended mode with a leading 0");
         return bits;
     }
 
@@ -37,5 +37,5 @@ internal static class FileBits
         return digits.Length > 0 ? bits : throw Wrong();
     }
 
-    private static FormatException Wrong() => new("need the rights of a file as octal number, like 0440");
+    private static FormatException Wrong() => new("expected an octal file mode, such as 0440");
 }

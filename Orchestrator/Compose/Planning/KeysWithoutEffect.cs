@@ -6,22 +6,23 @@ namespace Orchestrator.Compose.Planning;
 internal static class KeysWithoutEffect
 {
     private const string Links = "links";
-    private const string CpuLimit = "write deploy: { resources: { limits: { cpus: \"0.5\" } } }";
-    private const string NoNeed = "nothing is needed in its place";
-    private const string OwnSpace = "each task has its own";
-    private const string OnNodes = "set it for the engine of the nodes that it needs, and send the service there with "
-        + "deploy: { placement: { constraints: [node.labels.NAME==VALUE] } }";
+    private const string CpuLimit = "use deploy: { resources: { limits: { cpus: \"0.5\" } } }";
+    private const string NoNeed = "no replacement is needed";
+    private const string OwnSpace = "each task has its own namespaces";
+
+    public const string OnNodes = "configure this in the Docker engine of suitable nodes, and place the service on "
+        + "them with deploy: { placement: { constraints: [node.labels.NAME==VALUE] } }";
 
     private static readonly (string Key, string Instead)[] All =
     [
-        ("annotations", "write labels"),
-        ("attach", "swarmnet service logs shows what the tasks say"),
+        ("annotations", "use labels"),
+        ("attach", "use swarmnet service logs to see the output of the tasks"),
         ("blkio_config", OnNodes),
-        ("build", "images are not built here: build it, push it to a registry and name it with image"),
+        ("build", "swarmnet does not build images. Build the image, push it to a registry and set image to its name"),
         ("cgroup", OwnSpace),
         ("cgroup_parent", OnNodes),
         ("cgroupns_mode", OwnSpace),
-        ("container_name", "others reach the tasks by the service's name, or by one more that you write as "
+        ("container_name", "tasks are reached by the service name. To add an alias, use "
             + "networks: { default: { aliases: [NAME] } }"),
         ("cpu_count", CpuLimit),
         ("cpu_percent", CpuLimit),
@@ -29,36 +30,35 @@ internal static class KeysWithoutEffect
         ("cpu_quota", CpuLimit),
         ("cpu_rt_period", CpuLimit),
         ("cpu_rt_runtime", CpuLimit),
-        ("cpu_shares", "write deploy: { resources: { reservations: { cpus: \"0.5\" } } }"),
+        ("cpu_shares", "use deploy: { resources: { reservations: { cpus: \"0.5\" } } }"),
         ("cpuset", CpuLimit),
-        ("credential_spec", "it is for Windows"),
+        ("credential_spec", "this key applies only to Windows"),
         ("develop", NoNeed),
         ("device_cgroup_rules", OnNodes),
-        ("devices", "tasks get no devices of their nodes"),
-        ("domainname", "write the whole name: hostname: web.example.com"),
-        ("expose", "services on one network reach each other on all ports"),
-        ("external_links", "put both on one external network: they reach each other by their names"),
-        ("gpus", "give the nodes a generic resource, and write deploy: { resources: { reservations: { "
+        ("devices", "host devices cannot be mapped into tasks"),
+        ("domainname", "use a fully qualified name, such as hostname: web.example.com"),
+        ("expose", "services on the same network reach each other on all ports"),
+        ("external_links", "attach both to the same external network, where they reach each other by name"),
+        ("gpus", "declare a generic resource on the nodes, and use deploy: { resources: { reservations: { "
             + "generic_resources: [{ discrete_resource_spec: { kind: gpu, value: 1 } }] } } }"),
         ("ipc", OwnSpace),
-        ("isolation", "it is for Windows"),
-        ("mac_address", OwnSpace),
+        ("isolation", "this key applies only to Windows"),
+        ("mac_address", "each task has its own MAC address"),
         ("mem_swappiness", OnNodes),
-        ("memswap_limit", "write deploy: { resources: { limits: { memory: 512m } } }"),
+        ("memswap_limit", "use deploy: { resources: { limits: { memory: 512m } } }"),
         ("models", NoNeed),
-        ("oom_kill_disable", "write oom_score_adj"),
+        ("oom_kill_disable", "use oom_score_adj"),
         ("pid", OwnSpace),
-        ("post_start", "do it in the entrypoint"),
-        ("pre_stop", "do it in the entrypoint, when the stop signal comes"),
-        ("privileged", "tasks never are; cap_add gives them single rights: [NET_ADMIN]"),
-        ("provider", "name an image"),
+        ("post_start", "run the command in the entrypoint"),
+        ("pre_stop", "run the command in the entrypoint when it receives the stop signal"),
+        ("privileged", "tasks never run privileged. Grant individual capabilities, such as cap_add: [NET_ADMIN]"),
+        ("provider", "specify an image instead"),
         ("runtime", OnNodes),
-        ("security_opt", OnNodes),
         ("storage_opt", OnNodes),
-        ("use_api_socket", "write volumes: [/var/run/docker.sock:/var/run/docker.sock]"),
+        ("use_api_socket", "use volumes: [/var/run/docker.sock:/var/run/docker.sock]"),
         ("userns_mode", OnNodes),
         ("uts", OwnSpace),
-        ("volume_driver", "describe the volume below volumes at the left margin, with its driver"),
+        ("volume_driver", "define the volume and its driver in the top-level \"volumes\" section"),
     ];
 
     public static void Warn(Section service)
@@ -67,7 +67,7 @@ internal static class KeysWithoutEffect
             service.Ignore(key, instead);
         foreach (var link in service.Texts(Links))
             if (Shown.Short(link.Text).Split(':') is [var other, var name] && other != name)
-                service.Warning(Links, $"the name {name} has no effect: write at the service {other} "
+                service.Warning(Links, $"the alias {name} has no effect: in service {other}, set "
                     + $"networks: {{ default: {{ aliases: [{name}] }} }}", link.Place);
     }
 }

@@ -48,7 +48,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     {
         null => null,
         YamlText text => text.Text,
-        var other => Refuse(key, other, "a text"),
+        var other => Refuse(key, other, "a string"),
     };
 
     public bool? Flag(string key) => Read(key, ParseFlag);
@@ -67,7 +67,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     public double? Ratio(string key) => Read(key, text =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var ratio) && ratio <= 1
-            ? ratio : throw new FormatException("need a number from 0 to 1, as 0.25"));
+            ? ratio : throw new FormatException("expected a number from 0 to 1, such as 0.25"));
 
     public string? Word(string key, params string[] allowed) => Text(key) is not { } text ? null
         : Array.Find(allowed, word => string.Equals(word, text, StringComparison.OrdinalIgnoreCase))
@@ -80,7 +80,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             return [];
         var items = ShortForms.List(value).Items;
         foreach (var item in items.Where(item => item is not YamlText))
-            problems.Error(item.Place, $"{At(key)}: {Shown.Kind(item)} is no text");
+            problems.Error(item.Place, $"{At(key)}: expected a string, but found {Shown.Kind(item)}");
         return [.. items.OfType<YamlText>()];
     }
 
@@ -94,7 +94,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             return [];
         if (value is YamlList list)
             return list.Items.Where(item => !item.IsNull);
-        Refuse(key, value, "a list: write - before each item");
+        Refuse(key, value, "a list (each item starts with -)");
         return [];
     }
 
@@ -105,14 +105,15 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             yield break;
         if (ShortForms.Pairs(value) is not { } pairs)
         {
-            Refuse(key, value, "a map (NAME: value), or a list (- NAME=value)");
+            Refuse(key, value, "a map (NAME: value) or a list (- NAME=value)");
             yield break;
         }
         foreach (var entry in pairs.Entries)
             if (entry.Value is YamlText text)
                 yield return KeyValuePair.Create(entry.Key, text);
             else
-                problems.Error(entry.Value.Place, $"{At(key)}.{entry.Key}: {Shown.Kind(entry.Value)} is no text");
+                problems.Error(entry.Value.Place,
+                    $"{At(key)}.{entry.Key}: expected a string, but found {Shown.Kind(entry.Value)}");
     }
 
     /// <summary>As <see cref="Pairs"/>, in order; null when there are none. A name without a value has an empty one.
@@ -132,8 +133,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         if (value is YamlMap inner)
             return new Section(inner, below, problems);
         if (!value.IsNull)
-            problems.Error(value.Place, $"{below}: {Shown.Kind(value)} is no map: write NAME: value, further in than "
-                + "the line before");
+            problems.Error(value.Place, $"{below}: expected a map, but found {Shown.Kind(value)}: write "
+                + "NAME: value, indented further than the parent key");
         return value.IsNull ? new Section(new YamlMap([], value.Place), below, problems) : null;
     }
 
@@ -144,7 +145,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             yield break;
         if (ShortForms.Names(value) is not { } named)
         {
-            Refuse(key, value, "a map, or a list of names");
+            Refuse(key, value, "a map or a list of names");
             yield break;
         }
         foreach (var entry in named.Entries)
@@ -164,9 +165,9 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     {
         foreach (var entry in map.Entries)
             if (!_asked.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
-                problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: there is no such key. "
+                problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: unknown key. "
                     + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
-                        ?? $"Known are {string.Join(", ", _asked.Order(StringComparer.Ordinal))}"));
+                        ?? $"Valid keys: {string.Join(", ", _asked.Order(StringComparer.Ordinal))}"));
     }
 
     public T? Read<T>(string key, Func<string, T> parse)
@@ -188,7 +189,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     private string? Refuse(string key, YamlValue value, string need)
     {
-        problems.Error(value.Place, $"{At(key)}: {Shown.Kind(value)} is wrong here: need {need}");
+        problems.Error(value.Place, $"{At(key)}: expected {need}, but found {Shown.Kind(value)}");
         return null;
     }
 
@@ -196,12 +197,12 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     {
         "true" or "yes" or "on" => true,
         "false" or "no" or "off" => false,
-        _ => throw new FormatException("need true or false"),
+        _ => throw new FormatException("expected true or false"),
     };
 
     private static long ParseWhole(string text, long least) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             && number >= least
             ? number
-            : throw new FormatException($"need a whole number from {least}");
+            : throw new FormatException($"expected an integer of at least {least}");
 }

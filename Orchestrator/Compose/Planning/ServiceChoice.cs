@@ -16,7 +16,7 @@ internal sealed class ServiceChoice
     public ServiceChoice(Section root, ImmutableArray<string> profiles)
     {
         if (!root.Has("services"))
-            root.Problems.Error(root.Place, "there are no services: a Compose file begins with services:");
+            root.Problems.Error(root.Place, "no services are defined: add a top-level \"services\" section");
         foreach (var (key, service) in root.Parts("services"))
         {
             _profiles[key] = [.. service.Texts(Profiles).Select(text => text.Text)];
@@ -33,7 +33,7 @@ internal sealed class ServiceChoice
         if (_wanted.ContainsKey(key))
             return null;
         return _profiles.TryGetValue(key, out var profiles)
-            ? $"the service {key} is left out: it is only there with the profile {string.Join(" or ", profiles)}"
-            : $"there is no service {Shown.Short(key)}. {Suggestions.DidYouMean(Shown.Short(key), _profiles.Keys)}";
+            ? $"service {key} is not enabled: it requires the profile {string.Join(" or ", profiles)}"
+            : $"service {Shown.Short(key)} is not defined. {Suggestions.DidYouMean(Shown.Short(key), _profiles.Keys)}";
     }
 }

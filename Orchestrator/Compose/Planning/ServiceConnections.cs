@@ -33,7 +33,7 @@ internal sealed class ServiceConnections
             return new ServiceConnections { Attachments = Attach(key, service, stack), Ports = ports };
         if (ports is not null)
             service.Warning("ports", mode == "host"
-                ? "has no effect: with network_mode: host all ports are the node's own already"
+                ? "has no effect: with network_mode: host, the task already uses the node's ports"
                 : $"has no effect with network_mode: {Shown.Short(mode)}");
         if (OfNodes.Contains(mode))
             return new ServiceConnections { Attachments = [new NetworkAttachmentDto { Target = mode }] };
@@ -53,9 +53,9 @@ internal sealed class ServiceConnections
 
     private static bool IsAvailable(string mode, Section service)
     {
-        var problem = NamesNetworks(service) ? "there are networks too; leave out one of them"
+        var problem = NamesNetworks(service) ? "it cannot be combined with networks. Remove one of the two keys"
             : OfNodes.Contains(mode) || mode.StartsWith(OfService, StringComparison.Ordinal) ? null
-            : "known are host, none, bridge and service:NAME";
+            : "the supported values are host, none, bridge and service:NAME";
         if (problem is not null)
             service.Warning(Mode, $"{Shown.Short(mode)} has no effect: {problem}");
         return problem is null;
@@ -69,10 +69,10 @@ internal sealed class ServiceConnections
             var aliases = options.List("aliases");
             var driverOptions = options.Map("driver_opts");
             foreach (var single in new[] { "ipv4_address", "ipv6_address", "link_local_ips", "mac_address" })
-                options.Ignore(single, "tasks get their addresses from the managers, and others reach them by the "
-                    + "service's name");
+                options.Ignore(single, "the managers assign the addresses of tasks. Use the service name to reach "
+                    + "them");
             foreach (var local in new[] { "priority", "gw_priority", "interface_name" })
-                options.Ignore(local, "nodes join the networks of a task by their names");
+                options.Ignore(local, "nodes attach the networks of a task in order of name");
             options.Close();
             if (stack.Networks.Use(network, options.Place, service.At(Networks)) is { } name)
                 attachments.Add(Attach(name, key, aliases, driverOptions));
@@ -81,7 +81,7 @@ internal sealed class ServiceConnections
             && stack.Networks.Use(StackNetworks.Default, service.Place, service.Path) is { } common)
             attachments.Add(Attach(common, key, null, null));
         foreach (var twice in attachments.GroupBy(one => one.Target).Where(group => group.Count() > 1))
-            service.Error(Networks, $"{twice.Count()} of them are the network {twice.Key}: leave one");
+            service.Error(Networks, $"{twice.Count()} entries refer to the network {twice.Key}: keep only one");
         return [.. attachments.OrderBy(attachment => attachment.Target, StringComparer.Ordinal)];
     }
 

@@ -26,6 +26,7 @@ internal static class ServiceContainer
             Env = ServiceVariables.Of(service, stack.Reading),
             Dir = service.Text("working_dir"),
             User = service.Text("user"),
+            Privileges = Privileges(service),
             Groups = service.List("group_add"),
             Init = service.Flag("init"),
             StopSignal = service.Text("stop_signal"),
@@ -49,8 +50,8 @@ internal static class ServiceContainer
     {
         if (service.Text("image") is not { Length: > 0 } text)
         {
-            service.Error("it has no image: " + (service.Has("build")
-                ? "build it, push it to a registry and name it with image" : "add image: NAME:TAG"));
+            service.Error("no image is specified: " + (service.Has("build")
+                ? "build the image, push it to a registry and set image to its name" : "add image: NAME:TAG"));
             return null;
         }
         // A program of the nodes, where they run those in place of containers.
@@ -58,8 +59,8 @@ internal static class ServiceContainer
             return text;
         if (!ImageName.TryParse(text, out var image))
         {
-            service.Error("image", $"\"{Shown.Short(text)}\" is no name of an image: write it like nginx:1.27 or "
-                + "registry.example/team/app:2, in small letters");
+            service.Error("image", $"\"{Shown.Short(text)}\" is not a valid image name: use a lowercase name such as "
+                + "nginx:1.27 or registry.example/team/app:2");
             return null;
         }
         return image switch
@@ -91,19 +92,36 @@ internal static class ServiceContainer
         }
         catch (FormatException e)
         {
-            service.Error(key, $"{e.Message}; a list of words needs no quotes within: [\"sh\", \"-c\", \"…\"]");
+            service.Error(key, $"{e.Message}; to avoid nested quotes, use a list: [\"sh\", \"-c\", \"…\"]");
             return null;
         }
     }
+
+    private static PrivilegesDto? Privileges(Section service)
+    {
+        const string key = "security_opt";
+        var options = service.Find(key) is { } value ? ShortForms.List(value).Items : [];
+        if (!options.Any(IsNoNewPrivileges))
+        {
+            service.Ignore(key, KeysWithoutEffect.OnNodes);
+            return null;
+        }
+        if (!options.All(IsNoNewPrivileges))
+            service.Warning(key, $"options other than no-new-privileges have no effect: {KeysWithoutEffect.OnNodes}");
+        return new PrivilegesDto { NoNewPrivileges = true };
+    }
+
+    private static bool IsNoNewPrivileges(YamlValue option) =>
+        option is YamlText { Text: "no-new-privileges" or "no-new-privileges:true" or "no-new-privileges=true" };
 
     private static HealthcheckDto Health(Section health)
     {
         var isOff = health.Flag("disable") ?? false;
         var test = health.Find("test") is YamlText line ? ["CMD-SHELL", line.Text] : health.List("test");
         if (isOff && test is not null)
-            health.Error("disable", "there is a test too: leave out one of them");
+            health.Error("disable", "cannot be combined with test: remove one of the two keys");
         if (test is not (null or ["NONE" or "CMD" or "CMD-SHELL", ..]))
-            health.Error("test", "the list begins with CMD, CMD-SHELL or NONE: [\"CMD\", \"pg_isready\"]");
+            health.Error("test", "the list must start with CMD, CMD-SHELL or NONE, as in [\"CMD\", \"pg_isready\"]");
         var planned = new HealthcheckDto
         {
             Test = isOff ? ["NONE"] : test,
@@ -125,13 +143,13 @@ internal static class ServiceContainer
         foreach (var item in service.Find(key) is { } hosts ? ShortForms.Hosts(hosts).Items : [])
         {
             if (item is not YamlText text)
-                service.Error(key, $"{Shown.Kind(item)} is no text", item.Place);
+                service.Error(key, $"expected a string, but found {Shown.Kind(item)}", item.Place);
             else if (ShortHost.Of(text.Text) is { Name.Length: > 0 } host && host.Addresses.All(address =>
                 address == ContainerSpecDto.HostGateway || IPAddress.TryParse(address, out _)))
                 lines.AddRange(host.Addresses.Select(address => $"{address} {host.Name}"));
             else
                 service.Error(
-                    key, $"\"{Shown.Short(text.Text)}\" is no NAME:ADDRESS: write it like db:10.0.0.5", text.Place);
+                    key, $"\"{Shown.Short(text.Text)}\": expected NAME:ADDRESS, such as db:10.0.0.5", text.Place);
         }
         return lines.Count > 0 ? lines : null;
     }
@@ -178,7 +196,7 @@ internal static class ServiceContainer
             var (soft, hard) = (both ?? part?.Whole("soft", least: -1), both ?? part?.Whole("hard", least: -1));
             part?.Close();
             if (part is not null && (soft is null || hard is null))
-                limits.Error(entry.Key, "need both: { soft: 20000, hard: 40000 }");
+                limits.Error(entry.Key, "both limits are required, as in { soft: 20000, hard: 40000 }");
             planned.Add(new UlimitDto { Name = entry.Key, Soft = soft ?? 0, Hard = hard ?? 0 });
         }
         return planned;

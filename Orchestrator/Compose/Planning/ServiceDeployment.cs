@@ -23,7 +23,7 @@ internal sealed class ServiceDeployment(Section service)
         var mode = _deploy.Word("mode", ModeNames.All) ?? ModeNames.Replicated;
         var replicas = _deploy.Count("replicas") ?? service.Count("scale");
         if (replicas is not null && mode is ModeNames.Global or ModeNames.GlobalJob)
-            _deploy.Error("replicas", $"mode {mode} has a task on each node: leave it out");
+            _deploy.Error("replicas", $"mode {mode} runs one task on every node: remove replicas");
         return mode switch
         {
             ModeNames.Global => new ServiceModeDto { Global = new EmptyDto() },
@@ -102,7 +102,7 @@ internal sealed class ServiceDeployment(Section service)
             MemoryBytes = least?.Bytes("memory") ?? service.Bytes("mem_reservation") ?? 0,
             GenericResources = least is null ? null : Generic(least),
         };
-        least?.Ignore("devices", "give the nodes a generic resource, and write generic_resources: "
+        least?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
             + "[{ discrete_resource_spec: { kind: gpu, value: 1 } }]");
         foreach (var section in new[] { most, least, resources })
             section?.Close();
@@ -167,7 +167,7 @@ internal sealed class ServiceDeployment(Section service)
         ["on-failure", var most]
             when ulong.TryParse(most, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts) =>
             new SimpleRestart("on-failure", attempts),
-        _ => throw new FormatException("need no, always, unless-stopped, on-failure or on-failure:3"),
+        _ => throw new FormatException("expected no, always, unless-stopped, on-failure or on-failure:3"),
     };
 
     private readonly record struct SimpleRestart(string Condition, ulong? Attempts);

@@ -10,7 +10,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     private const string Volumes = "volumes";
     private const string Tmpfs = "tmpfs";
     private const string SharedMemory = "/dev/shm";
-    private const string OnNodes = "give the folder its SELinux label on the nodes";
+    private const string OnNodes = "set the SELinux label of the directory on the nodes";
 
     private static readonly string[] Propagations = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
 
@@ -37,8 +37,8 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             ? new MountDto { Type = "volume", Target = written.Target }
             : Create(IsPath(written.Source) ? "bind" : "volume", written.Source, written.Target, text.Place);
         if (written.Target is not ['/' or '{', ..])
-            Error(text.Place, $"\"{Shown.Short(written.Target)}\" is no full path in the container: write it like "
-                + "data:/var/lib/data");
+            Error(text.Place, $"\"{Shown.Short(written.Target)}\" is not an absolute path in the container: use a "
+                + "value such as data:/var/lib/data");
         foreach (var option in written.Options.Split(',', StringSplitOptions.RemoveEmptyEntries))
             if (mount is not null)
                 Apply(option, mount, text.Place);
@@ -71,7 +71,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
                 mount.Consistency = option;
                 return;
             default:
-                Error(place, $"\"{Shown.Short(option)}\" is no option of a {mount.Type}: known are ro, rw, "
+                Error(place, $"\"{Shown.Short(option)}\" is not a valid {mount.Type} option: expected one of ro, rw, "
                     + (mount.Type == "bind" ? string.Join(", ", Propagations) : "nocopy"));
                 return;
         }
@@ -88,16 +88,16 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         var (bind, volume, memory) = (part.Part("bind"), part.Part("volume"), part.Part(Tmpfs));
         part.Close();
         if (type is null && !part.Has("type"))
-            Error(item.Place, "type is missing: volume, bind or tmpfs");
+            Error(item.Place, "type is missing: specify volume, bind or tmpfs");
         if (target is null)
-            Error(item.Place, "target is missing: the path in the container");
+            Error(item.Place, "target is missing: specify the path in the container");
         if (type == "bind" && string.IsNullOrEmpty(source))
-            Error(item.Place, "source is missing: the folder of the nodes");
+            Error(item.Place, "source is missing: specify the path on the nodes");
         if (type == Tmpfs && source is not null)
-            part.Error("source", "memory has no source: leave it out");
+            part.Error("source", "a tmpfs mount has no source: remove this key");
         foreach (var (key, options) in new[] { ("bind", bind), ("volume", volume), (Tmpfs, memory) })
             if (type is not null && options is not null && key != type)
-                part.Error(key, $"these options do not fit type: {type}");
+                part.Error(key, $"these options do not apply to type: {type}");
         if (type is null || target is null)
             return null;
         var mount = string.IsNullOrEmpty(source)
@@ -183,8 +183,8 @@ internal sealed class ServiceMounts(Section service, Stack stack)
                 else if (option.StartsWith("mode=", StringComparison.Ordinal))
                     options.Mode = FileBits.Parse(option["mode=".Length..]);
                 else
-                    service.Warning(Tmpfs, $"{Shown.Short(option)} has no effect: size and mode have, as in "
-                        + "/run:size=64m,mode=1777", text.Place);
+                    service.Warning(Tmpfs, $"{Shown.Short(option)} has no effect: only size and mode are supported, "
+                        + "as in /run:size=64m,mode=1777", text.Place);
             }
             catch (FormatException e)
             {

@@ -33,7 +33,7 @@ internal static class ServiceOrder
             if (seen.TryGetValue(key, out var isDone))
             {
                 if (!isDone)
-                    services.Wanted[key].Error(DependsOn, $"{key} waits for itself, by way of those that it waits for");
+                    services.Wanted[key].Error(DependsOn, $"dependency cycle: {key} depends on itself");
                 return;
             }
             seen[key] = false;
@@ -52,7 +52,7 @@ internal static class ServiceOrder
             var condition = options.Word(
                 "condition", "service_started", "service_healthy", "service_completed_successfully");
             var isNeeded = options.Flag("required") ?? true;
-            options.Ignore("restart", "a service goes on when the one that it waited for starts anew");
+            options.Ignore("restart", "a service keeps running when its dependency restarts");
             options.Close();
             if (stack.Services.ProblemOf(other) is not { } problem)
                 yield return stack.Marks.NameOf(other) + (condition switch
@@ -72,7 +72,7 @@ internal static class ServiceOrder
         {
             var parts = text.Text.Split(':');
             if (parts[0] == "container")
-                service.Error(VolumesFrom, "containers of others are on one node only: name a service of the stack");
+                service.Error(VolumesFrom, "a container exists on one node only: specify a service of the stack");
             else if (stack.Services.ProblemOf(parts[0]) is { } problem)
                 service.Error(VolumesFrom, problem);
             else

@@ -61,7 +61,7 @@ internal static class ServicePlanner
             case "never":
                 return [KeyValuePair.Create(ServiceOptions.Pull.Label, "never")];
             default:
-                service.Warning("pull_policy", "has no effect: known are always, missing and never");
+                service.Warning("pull_policy", "has no effect: the supported values are always, missing and never");
                 return [];
         }
     }

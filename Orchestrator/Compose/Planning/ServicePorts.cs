@@ -9,7 +9,7 @@ namespace Orchestrator.Compose.Planning;
 internal static class ServicePorts
 {
     private const string Key = "ports";
-    private const string Example = "write it like \"8080:80\" or \"53:53/udp\"";
+    private const string Example = "use a value such as \"8080:80\" or \"53:53/udp\"";
     private const int Most = 1000;
 
     public static IReadOnlyList<PortConfigDto>? Of(Section service)
@@ -30,7 +30,7 @@ internal static class ServicePorts
             }
             if (ports.Count > Most)
             {
-                service.Error(Key, $"there are more than {Most}");
+                service.Error(Key, $"a service can publish at most {Most} ports");
                 return null;
             }
         }
@@ -52,7 +52,7 @@ internal static class ServicePorts
             service.Warning(Key, HostModeWarning(address), text.Place);
         if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
             throw new FormatException(
-                $"{outside.Count} published ports do not match {target.Count} ports of the container");
+                $"{outside.Count} published ports do not match {target.Count} container ports");
         return Enumerable.Range(0, published?.Count ?? target.Count).Select(i => new PortConfigDto
         {
             Protocol = protocol,
@@ -67,7 +67,7 @@ internal static class ServicePorts
     private static IEnumerable<PortConfigDto> Long(Section port)
     {
         var target = port.Text("target") is { } inside ? ParseRange(inside) : throw new FormatException(
-            "target is missing: the port within the container");
+            "target is missing: specify the container port");
         var published = port.Text("published") is { Length: > 0 } outside and not "0" ? ParseRange(outside) : default;
         var mode = Mode(port);
         var address = port.Text("host_ip") is { Length: > 0 } written ? ParseAddress(written) : "";
@@ -84,10 +84,10 @@ internal static class ServicePorts
             PublishedPort = published.First,
             PublishMode = mode,
         };
-        port.Ignore("app_protocol", "nothing here looks into connections");
+        port.Ignore("app_protocol", "swarmnet does not inspect the application protocol");
         port.Close();
         if (target.Count > 1)
-            throw new FormatException("target is one port; for several write them like \"8080-8082:80-82\"");
+            throw new FormatException("target must be a single port: for a range, use \"8080-8082:80-82\"");
         if (mode == "host")
         {
             // Left out they would mean: as it was.
@@ -97,14 +97,14 @@ internal static class ServicePorts
         else if (published.Count > 1)
         {
             throw new FormatException(
-                "published is one port; with mode: host it can be a range, of which each task gets one");
+                "published must be a single port: a range requires mode: host, where each task gets one of its ports");
         }
         return [planned];
     }
 
     private static string ParseAddress(string text) => IPAddress.TryParse(text, out var address)
         ? address.ToString()
-        : throw new FormatException($"host_ip: \"{Shown.Short(text)}\" is no IP address");
+        : throw new FormatException($"host_ip: \"{Shown.Short(text)}\" is not a valid IP address");
 
     /// <summary>The routing mesh listens on all addresses, so it would open what the file restricts.</summary>
     private static bool IsSpecific(string address) => address is not ("" or "0.0.0.0" or "::");
@@ -118,7 +118,7 @@ internal static class ServicePorts
         // An old manual says so, and the engines have always taken it for ingress.
         if (port.Text("mode") != "overlay")
             return port.Word("mode", "ingress", "host") ?? "ingress";
-        port.Warning("mode", "there is no mode overlay: ingress is taken");
+        port.Warning("mode", "overlay is not a valid mode, so ingress is used instead");
         return "ingress";
     }
 
@@ -127,7 +127,7 @@ internal static class ServicePorts
         "" or "tcp" => "tcp",
         "udp" => "udp",
         "sctp" => "sctp",
-        _ => throw new FormatException($"\"{Shown.Short(text)}\" is no protocol: need tcp, udp or sctp"),
+        _ => throw new FormatException($"\"{Shown.Short(text)}\" is not a valid protocol: use tcp, udp or sctp"),
     };
 
     private static PortRange ParseRange(string text) =>

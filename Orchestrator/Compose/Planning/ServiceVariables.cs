@@ -56,8 +56,8 @@ internal static class ServiceVariables
         // Names only: the values are often passwords.
         if (source.IsReadByDocker && rewritten.Count > 0)
             problems.Warning(rewritten[0].Place, $"{string.Join(", ", rewritten.Select(one => one.Name))}: quotes, $, "
-                + "comments and spaces are interpreted as in Compose, but docker stack deploy keeps them. Write "
-                + $"env_file: [{{path: {source.Path}, format: raw}}] to keep them, or the same without format to "
+                + "comments and spaces are interpreted as in Compose, but docker stack deploy keeps them. Use "
+                + $"env_file: [{{path: {source.Path}, format: raw}}] to keep them, or omit format there to "
                 + "silence this warning");
         return values;
     }

@@ -26,8 +26,8 @@ internal sealed class StackContents
         {
             var planned = _known[key] = Plan(key, content, marks);
             if (!keys.TryAdd(planned.Name, key) && (planned.Request ?? _known[keys[planned.Name]].Request) is not null)
-                content.Error($"its name {Shown.Short(planned.Name)} is that of {kind}.{keys[planned.Name]} already: "
-                    + "give one of them another name, or describe it once");
+                content.Error($"the name {Shown.Short(planned.Name)} is already used by {kind}.{keys[planned.Name]}: "
+                    + "rename one of the two, or remove the duplicate");
         }
     }
 
@@ -48,7 +48,7 @@ internal sealed class StackContents
             else if (service.Of(item, service.At(_kind)) is { } part)
                 Add(references, Reference(part.Text("source") ?? "", part.PlaceOf("source"), service, part));
         foreach (var twice in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
-            service.Error(_kind, $"{twice.Count()} of them are the file {twice.Key}: give each a target of its own");
+            service.Error(_kind, $"{twice.Count()} entries have the target {twice.Key}: give each a different target");
         return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
     }
 
@@ -71,7 +71,7 @@ internal sealed class StackContents
                 Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileBits.ReadableByAll,
             });
         }
-        service.Error(_kind, $"\"{Shown.Short(key)}\" is not described below {_kind} at the left margin. "
+        service.Error(_kind, $"\"{Shown.Short(key)}\" is not defined in the top-level \"{_kind}\" section. "
             + Suggestions.DidYouMean(Shown.Short(key), _known.Keys), place);
         return null;
     }
@@ -104,8 +104,8 @@ internal sealed class StackContents
         var given = new[] { file, variable, text }.Count(source => source is not null) + (hasDriver ? 1 : 0);
         if (given != 1)
         {
-            content.Error((given == 0 ? "it has no content" : "it has more than one content")
-                + ": write one of file, environment, content, or external: true");
+            content.Error((given == 0 ? "no content is specified" : "more than one content source is specified")
+                + ": set exactly one of file, environment, content or external: true");
             return [];
         }
         if (hasDriver)
@@ -114,10 +114,10 @@ internal sealed class StackContents
             : (text ?? ValueOf(content, variable!)) is { } value ? Encoding.UTF8.GetBytes(value) : null;
         var limit = _kind == Secrets ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         if (data?.Length >= limit)
-            content.Error($"{data.Length} bytes are too many: need less than {limit}");
+            content.Error($"the content is too large ({data.Length} bytes): it must be smaller than {limit} bytes");
         else if (data?.Length == 0)
             // The managers would refuse it, and take an update without data for one of the labels.
-            content.Error("its content is empty: need at least one byte");
+            content.Error("the content is empty: at least one byte is required");
         return data ?? [];
     }
 

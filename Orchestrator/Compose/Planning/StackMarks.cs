@@ -15,16 +15,16 @@ internal sealed record StackMarks(string Stack)
     public static void CheckName(string name, Section thing)
     {
         if (!IsName(name, LongestName, "-_"))
-            thing.Error($"\"{Shown.Short(name)}\" cannot be its name: need letters, digits, - and _, at most "
-                + $"{LongestName}");
+            thing.Error($"\"{Shown.Short(name)}\" is not a valid name: use at most {LongestName} characters "
+                + "(letters, digits, - and _), starting and ending with a letter or digit");
     }
 
     /// <summary>Of a secret or a config.</summary>
     public static void CheckFileName(string name, Section thing)
     {
         if (!IsName(name, LongestFileName, "-_."))
-            thing.Error($"\"{Shown.Short(name)}\" cannot be its name: need letters, digits, -, _ and dots, at most "
-                + $"{LongestFileName}");
+            thing.Error($"\"{Shown.Short(name)}\" is not a valid name: use at most {LongestFileName} characters "
+                + "(letters, digits, -, _ and dots), starting and ending with a letter or digit");
     }
 
     private static bool IsName(string name, int longest, string signs) => name.Length > 0 && name.Length <= longest

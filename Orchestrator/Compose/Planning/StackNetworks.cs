@@ -32,8 +32,8 @@ internal sealed class StackNetworks
     {
         if (!_known.TryGetValue(key, out var network))
         {
-            _problems.Error(place, $"{path}: no network \"{Shown.Short(key)}\" is described below networks at the left "
-                + "margin. " + Suggestions.DidYouMean(Shown.Short(key), _known.Keys));
+            _problems.Error(place, $"{path}: network \"{Shown.Short(key)}\" is not defined in the top-level "
+                + "\"networks\" section. " + Suggestions.DidYouMean(Shown.Short(key), _known.Keys));
             return null;
         }
         _used[key] = network;
@@ -53,9 +53,9 @@ internal sealed class StackNetworks
         var options = network.Map("driver_opts");
         if (driver == Bridge)
         {
-            network.Warning("driver", "bridge joins containers of one host only: overlay is taken, which joins all; "
-                + "leave this out");
-            network.Ignore("driver_opts", "they are of the driver bridge");
+            network.Warning("driver", "bridge connects containers on one host only, so overlay is used instead. "
+                + "Remove this key");
+            network.Ignore("driver_opts", "these options apply to the bridge driver");
             (driver, options) = (Overlay, null);
         }
         var request = new NetworkCreateDto

@@ -22,9 +22,9 @@ internal sealed class StackVolumes
     {
         if (_known.TryGetValue(key, out var volume))
             return volume;
-        _problems.Error(place, $"{path}: no volume \"{Shown.Short(key)}\" is described below volumes at the left "
-            + "margin. " + (Suggestions.DidYouMean(Shown.Short(key), _known.Keys)
-                ?? $"Add it there ({Shown.Short(key)}:), or write ./{Shown.Short(key)} for a folder of the nodes"));
+        _problems.Error(place, $"{path}: volume \"{Shown.Short(key)}\" is not defined in the top-level "
+            + "\"volumes\" section. " + (Suggestions.DidYouMean(Shown.Short(key), _known.Keys)
+                ?? $"Add it there ({Shown.Short(key)}:), or use ./{Shown.Short(key)} for a bind mount"));
         return null;
     }
 

@@ -55,8 +55,8 @@ internal sealed class EnvironmentFile
         if (!IsName(name))
         {
             // Often it is a later line of a key or the like, which nobody else is to see.
-            _problems.Error(place, "this does not begin with the name of a variable: write NAME=value, and put a value "
-                + "of several lines in quotes");
+            _problems.Error(place, "the line does not start with a variable name: write NAME=value, and put "
+                + "multi-line values in quotes");
             Skip(line.Length + 1);
             return;
         }
@@ -69,7 +69,7 @@ internal sealed class EnvironmentFile
         }
         catch (FormatException e)
         {
-            _problems.Error(place, $"{name}: {e.Message}; in single quotes nothing has a meaning");
+            _problems.Error(place, $"{name}: {e.Message}; text in single quotes is taken literally");
         }
         Skip(RestOfLine().Length + 1);
     }
@@ -142,7 +142,8 @@ internal sealed class EnvironmentFile
 
     private string Expand(string text, ComposePlace place) => VariableText.Expand(
         text, name => _outside(name) ?? _values.GetValueOrDefault(name),
-        name => _problems.Warning(place, $"the variable {name} is not set: it becomes nothing"), isLenient: true);
+        name => _problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
+        isLenient: true);
 
     private string RestOfLine()
     {

@@ -40,11 +40,11 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
         try
         {
             var expanded = VariableText.Expand(text.Text, valueOf, name => problems.Warning(text.Place,
-                $"the variable {name} is not set: it becomes nothing; ${{{name}:-text}} gives it a default"));
+                $"the variable {name} is not set, so an empty string is used. Set a default with ${{{name}:-text}}"));
             _weight += expanded.Length;
             if (_weight > YamlReader.Heaviest)
                 throw problems.Fatal(
-                    text.Place, $"with all variables the file is larger than {YamlReader.Heaviest / 1_000_000} MB");
+                    text.Place, $"after interpolation, the file is larger than {YamlReader.Heaviest / 1_000_000} MB");
             return text with { Text = expanded, IsQuoted = true };
         }
         catch (FormatException e)

@@ -33,7 +33,7 @@ internal sealed class ProblemList
         if (_all.Count - _errors < MostWarnings)
             Add(new ComposeProblem(place, text.Trim(), IsError: false));
         else if (_all.Count - _errors == MostWarnings)
-            Add(new ComposeProblem(place, "there are more warnings from here on", IsError: false));
+            Add(new ComposeProblem(place, "further warnings are not shown", IsError: false));
     }
 
     /// <summary>For what makes it pointless to go on: to be thrown.</summary>

@@ -51,8 +51,8 @@ internal sealed class ProjectReader
             return null;
         var value = YamlReader.Read(text, file, _problems);
         if (value is not YamlMap map)
-            throw _problems.Fatal(value.Place, $"here is {(value.IsNull ? "nothing" : Shown.Kind(value))}: a Compose "
-                + "file begins with services:");
+            throw _problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
+                + "a Compose file must be a map with a top-level \"services\" section");
         return Variables.StayWritten ? map : new Interpolation(Variables.Find, _problems).Apply(map);
     }
 
@@ -62,13 +62,13 @@ internal sealed class ProjectReader
         var files = Texts(paths).Select(path => _sources.FullPath(path, by.Folder)).ToImmutableArray();
         if (files.IsEmpty)
         {
-            _problems.Error(value.Place, "include takes the path of a file: write it like - ./db/compose.yml");
+            _problems.Error(value.Place, "include requires a file path, such as - ./db/compose.yml");
             return null;
         }
         if (files.FirstOrDefault(path => path == by.Path || _including.Contains(path)) is { } ring)
             throw _problems.Fatal(value.Place, $"{ring} includes itself");
         if (_including.Length >= LongestChain)
-            throw _problems.Fatal(value.Place, $"more than {LongestChain} files include each other");
+            throw _problems.Fatal(value.Place, $"includes are nested more than {LongestChain} files deep");
         var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
             ? _sources.FullPath(given.Text, by.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
@@ -99,8 +99,9 @@ internal sealed class ProjectReader
                 if (!there.TryGetValue(entry.Key, out var place))
                     added.Add(entry);
                 else if (place != entry.KeyPlace)
-                    _problems.Error(place, $"{section.Key}.{entry.Key} is in the included {entry.KeyPlace} too: give "
-                        + "one of them another name, or change it in a file that include lists behind the other one");
+                    _problems.Error(place, $"{section.Key}.{entry.Key} is also defined in the included file "
+                        + $"{entry.KeyPlace}: rename one of the two, or override it in a later file of the same "
+                        + "include path list");
             model = model.With(section.Key, new YamlMap([.. own.Entries, .. added], own.Place));
         }
         return model;
@@ -119,7 +120,7 @@ internal sealed class ProjectReader
             var value = entry.Value is YamlMap service ? Extended(service, services, 0) : entry.Value;
             weight += value.Weight;
             if (weight > YamlReader.Heaviest)
-                throw _problems.Fatal(entry.KeyPlace, "with all that they extend the services are larger than "
+                throw _problems.Fatal(entry.KeyPlace, "with extends resolved, the services are larger than "
                     + $"{YamlReader.Heaviest / 1_000_000} MB");
             entries.Add(entry with { Value = value });
         }
@@ -132,11 +133,12 @@ internal sealed class ProjectReader
             return service;
         var own = service.Without(Extends);
         if (depth > LongestChain)
-            throw _problems.Fatal(extends.Place, $"the service extends itself, or a chain of more than {LongestChain}");
+            throw _problems.Fatal(
+                extends.Place, $"the service extends itself, or extends is nested more than {LongestChain} deep");
         var name = extends is YamlMap map ? map.Find("service") : extends;
         if (name is not YamlText { Text: var wanted })
         {
-            _problems.Error(extends.Place, "extends takes the name of a service: write extends: { service: base }");
+            _problems.Error(extends.Place, "extends requires a service name, as in extends: { service: base }");
             return own;
         }
         if (extends is YamlMap options && options.Find("file") is YamlText file)
@@ -147,7 +149,7 @@ internal sealed class ProjectReader
         }
         if (siblings.Find(wanted) is YamlMap found)
             return FileMerge.Merge(Extended(found, siblings, depth + 1), own, FileMerge.Service);
-        _problems.Error(name.Place, $"there is no service {wanted} to extend. "
+        _problems.Error(name.Place, $"cannot extend service {wanted}: it is not defined. "
             + Suggestions.DidYouMean(Shown.Short(wanted), siblings.Entries.Select(entry => entry.Key)));
         return own;
     }

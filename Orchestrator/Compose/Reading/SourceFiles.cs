@@ -35,18 +35,18 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
     public byte[]? Read(string path, ComposePlace named, bool isNeeded = true, int most = Largest)
     {
         if (++_count > Most)
-            throw problems.Fatal(named, $"more than {Most} files are read");
+            throw problems.Fatal(named, $"too many files to read: the limit is {Most}");
         try
         {
             var content = input.ReadFile(path);
             if (content is null && isNeeded)
-                problems.Error(named, $"there is no file {path}");
+                problems.Error(named, $"file {path} does not exist");
             _bytes += content?.Length ?? 0;
             if (_bytes > LargestTogether)
-                throw problems.Fatal(named, $"more than {LargestTogether / 1_000_000} MB of files are read");
+                throw problems.Fatal(named, $"the files exceed the total limit of {LargestTogether / 1_000_000} MB");
             if (content is null || content.Length <= most)
                 return content;
-            problems.Error(named, $"{path} has {content.Length} bytes: {most} are the most");
+            problems.Error(named, $"{path} is too large ({content.Length} bytes): the limit is {most} bytes");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

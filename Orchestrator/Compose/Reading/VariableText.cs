@@ -45,7 +45,7 @@ internal sealed class VariableText
             if (_at < _text.Length && _text[_at] == '$')
                 result.Append(ReadVariable(isUsed, depth));
             if (result.Length > Longest)
-                throw new FormatException($"with its variables the text is longer than {Longest} characters");
+                throw new FormatException($"after interpolation, the value is longer than {Longest} characters");
         }
         return result.ToString();
     }
@@ -67,7 +67,7 @@ internal sealed class VariableText
     {
         var name = TakeName();
         if (name.Length == 0)
-            throw new FormatException("${ needs the name of a variable; a $ that is no variable is written $$");
+            throw new FormatException("${ must be followed by a variable name; write $$ for a literal $");
         var value = _valueOf(name);
         if (Accept('}'))
             return value ?? Unset(name, isUsed);
@@ -89,7 +89,7 @@ internal sealed class VariableText
     }
 
     private static FormatException Missing(string name, string why) => new(
-        $"the variable {name} is needed{(why.Length > 0 ? $" ({why})" : "")}: set it in the environment or in .env");
+        $"the variable {name} is required{(why.Length > 0 ? $" ({why})" : "")}: set it in the environment or in .env");
 
     private string Unset(string name, bool isUsed)
     {

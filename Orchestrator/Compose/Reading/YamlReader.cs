@@ -16,7 +16,7 @@ internal sealed class YamlReader
     private const char HardSpace = '\u00a0';
 
     private const string OfHardSpace =
-        "a space here is a non-breaking one, as copied from a web page: write a plain one";
+        "this line contains a non-breaking space, perhaps copied from a web page: replace it with a regular space";
 
     private readonly string _text;
     private readonly Parser _parser;
@@ -44,7 +44,7 @@ internal sealed class YamlReader
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
             // So the parser answers signs that it knows and did not expect.
-            throw reader.NoYaml(reader._last, "a sign is not expected here");
+            throw reader.NoYaml(reader._last, "unexpected character");
         }
     }
 
@@ -57,11 +57,11 @@ internal sealed class YamlReader
         Take();
         var next = Take();
         return next is StreamEnd ? value
-            : throw Refuse(next, "a second document begins here: give it a file of its own");
+            : throw Refuse(next, "a second YAML document starts here: move it to a separate file");
     }
 
     private ComposeException NoYaml(Mark at, string why) => _problems.Fatal(PlaceOf(at),
-        $"this is no YAML: {why.TrimEnd('.')}; look at the indentation and the quotes here and in the lines beside it");
+        $"invalid YAML: {why.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
 
     /// <summary>What the eye takes for plain spaces, in the line that the parser names or the one before.</summary>
     private ComposeException? Unseen(YamlException error)
@@ -76,7 +76,7 @@ internal sealed class YamlReader
             var indentation = text[..^text.TrimStart().Length];
             var place = new ComposePlace(_file, (int)line);
             if (indentation.Contains('\t', StringComparison.Ordinal))
-                return _problems.Fatal(place, "this line is indented with a tab: YAML takes spaces only");
+                return _problems.Fatal(place, "this line is indented with a tab: YAML allows only spaces");
             if (!isTab && (indentation.Contains(HardSpace, StringComparison.Ordinal) || IsAfterColon(text)))
                 return _problems.Fatal(place, OfHardSpace);
         }
@@ -96,21 +96,21 @@ internal sealed class YamlReader
     {
         var next = Take();
         if (depth > Deepest)
-            throw Refuse(next, $"this is nested in more than {Deepest} others");
+            throw Refuse(next, $"this value is nested more than {Deepest} levels deep");
         if (next is AnchorAlias { Value.Value: var alias })
             return Count(next, _anchors.GetValueOrDefault(alias)
-                ?? throw Refuse(next, $"*{alias} is used, and no &{alias} ends before it"));
+                ?? throw Refuse(next, $"alias *{alias} is used before anchor &{alias} is fully defined"));
         var place = PlaceOf(next.Start);
         var value = next switch
         {
             Scalar text when text.Value.Contains('\0', StringComparison.Ordinal) =>
-                throw Refuse(next, "there is a zero byte in the text"),
+                throw Refuse(next, "the value contains a NUL byte"),
             Scalar { Style: ScalarStyle.Plain, Value: var words } when words.StartsWith(HardSpace)
                 || IsAfterColon(words) => throw Refuse(next, OfHardSpace),
             Scalar text => Count(next, ReadText(text, place)),
             SequenceStart => ReadList(place, depth),
             MappingStart => ReadMap(place, depth),
-            _ => throw Refuse(next, "this is no YAML: a value is missing here"),
+            _ => throw Refuse(next, "invalid YAML: a value is missing here"),
         };
         var node = (NodeEvent)next;
         value = Marked(value, node);
@@ -123,8 +123,8 @@ internal sealed class YamlReader
     {
         if (text.Style == ScalarStyle.Plain
             && text.Value is ['“' or '”' or '„' or '‘' or '’', .., '“' or '”' or '‘' or '’'])
-            _problems.Warning(place, "these quotes are part of the text, as word processors make them: plain ones, "
-                + "\" and ', are not");
+            _problems.Warning(place, "typographic quotes become part of the value: to quote it, use straight "
+                + "quotes (\" or ')");
         return new YamlText(text.Value, IsText(text), place);
     }
 
@@ -135,14 +135,14 @@ internal sealed class YamlReader
     {
         _weight += value.Weight;
         return _weight <= Heaviest ? value
-            : throw Refuse(at, $"with all anchors in their places the file is larger than {Heaviest / 1_000_000} MB");
+            : throw Refuse(at, $"with all aliases expanded, the file is larger than {Heaviest / 1_000_000} MB");
     }
 
     private YamlValue Marked(YamlValue value, NodeEvent node) => node.Tag.IsEmpty ? value : node.Tag.Value switch
     {
         "!reset" => YamlText.Null(value.Place) with { Mark = YamlMark.Reset },
         "!override" => value with { Mark = YamlMark.Override },
-        ['!', _, ..] other => throw Refuse(node, $"the tag {other} means nothing here: known are !reset and !override"),
+        ['!', _, ..] other => throw Refuse(node, $"unknown tag {other}: only !reset and !override are supported"),
         _ => value,
     };
 
@@ -162,14 +162,14 @@ internal sealed class YamlReader
         while (!Ends<MappingEnd>())
         {
             if (ReadValue(depth + 1) is not YamlText key)
-                throw _problems.Fatal(place, "a list or a map cannot be the name of a value");
+                throw _problems.Fatal(place, "a list or a map cannot be used as a key");
             var value = ReadValue(depth + 1);
             if (key is { Text: MergeKey, IsQuoted: false })
                 merged.AddRange(Sources(value));
             else if (own.TryAdd(key.Text, key.Place))
                 entries.Add(new YamlEntry(key.Text, key.Place, value));
             else
-                _problems.Error(key.Place, $"{key.Text} is there twice: already in line {own[key.Text].Line}");
+                _problems.Error(key.Place, $"duplicate key {key.Text}: first defined on line {own[key.Text].Line}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
             if (own.TryAdd(entry.Key, entry.KeyPlace))
@@ -181,7 +181,7 @@ internal sealed class YamlReader
     {
         YamlMap one => [one],
         YamlList list when list.Items.All(item => item is YamlMap) => list.Items.Cast<YamlMap>(),
-        _ => throw _problems.Fatal(merged.Place, "<< takes a map, or a list of maps: write it like <<: *defaults"),
+        _ => throw _problems.Fatal(merged.Place, "<< requires a map or a list of maps, as in <<: *defaults"),
     };
 
     private bool Ends<TEnd>()

@@ -15,7 +15,7 @@ internal static class BindFolders
             try
             {
                 run.Context.CreateFolder(folder);
-                run.Error.WriteLine($"Created folder {folder} on this host");
+                run.Error.WriteLine($"Created directory {folder} on this host");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -16,10 +16,11 @@ internal static class ComposeFiles
         ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 
     public static Option FileFlag => Flag.List(
-        Files, $"Compose file, - for standard input; later ones win (default {Usual[0]}, and the like)", "file", "-c");
+        Files, "Compose file, or - for standard input; later files override earlier ones "
+            + $"(default {Usual[0]} or another standard name)", "file", "-c");
 
     public static Option ProfileFlag => Flag.List(
-        Profiles, "Take the services of this profile too; '*' = those of all", "profile");
+        Profiles, "Enable the services of a Compose profile; '*' enables all profiles", "profile");
 
     /// <summary>Warnings are told, and all errors together thrown.</summary>
     public static StackPlan Plan(Invocation run, string stack)
@@ -77,8 +78,8 @@ internal static class ComposeFiles
     private static string FindUsual(CliContext context) =>
         Array.Find(Usual, name => IsThere(context, Path.Join(context.Folder, name)))
             ?? throw CliException.Usage(
-                "there is no Compose file here", $"in {context.Folder}: {string.Join(", ", Usual)}",
-                $"Name one: {Files} FILE, or - for standard input");
+                "no Compose file found", $"in {context.Folder}: {string.Join(", ", Usual)}",
+                $"Specify a file with {Files} FILE, or - for standard input");
 
     /// <summary>Also when it cannot be read: why is told when it has to be.</summary>
     private static bool IsThere(CliContext context, string path)

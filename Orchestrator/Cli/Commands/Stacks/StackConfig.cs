@@ -6,11 +6,11 @@ internal static class StackConfig
 
     public static CliCommand Build() => new(
         "stack config",
-        "Print Compose files as one that can be deployed: merged, with variables and with what they include or extend.",
+        "Print the merged Compose file, with variables, include and extends resolved.",
         Run)
     {
         Examples = ["swarmnet stack config -c compose.yml -c production.yml"],
-        Flags = [ComposeFiles.FileFlag, Flag.Switch(Raw, "Leave the variables as they are written")],
+        Flags = [ComposeFiles.FileFlag, Flag.Switch(Raw, "Do not interpolate variables")],
     };
 
     private static Task<int> Run(Invocation run, CancellationToken ct)

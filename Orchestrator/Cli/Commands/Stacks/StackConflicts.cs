@@ -24,16 +24,17 @@ internal static class StackConflicts
             var network = state.Networks.FirstOrDefault(one => one.Name == name)
                 ?? (request is null ? state.Networks.FirstOrDefault(one => one.Id == name) : null);
             if (request is null && network is null)
-                yield return Error(place, $"there is no network {name}: make it with swarmnet network create {name}, "
-                    + "or leave out external");
+                yield return Error(place, $"external network {name} does not exist: create it with "
+                    + $"swarmnet network create {name}, or remove external");
             else if (request is null || network is null)
                 continue;
             else if (StackNames.Of(network.Labels) != plan.Name)
-                yield return Error(place, $"there is a network {name} already, and it is not of this stack: take it as "
-                    + "it is with external: true, or give this one another name");
+                yield return Error(place, $"network {name} already exists and does not belong to this stack: set "
+                    + "external: true to use it, or choose another name");
             else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } other)
-                yield return new ComposeProblem(place, $"{other}: the network {name} is there already with another "
-                    + $"value, and networks cannot be changed. To have it anew: swarmnet stack rm {plan.Name}",
+                yield return new ComposeProblem(place, $"{other}: network {name} already exists with different "
+                    + "settings, and networks cannot be changed. To recreate it, first run "
+                    + $"swarmnet stack rm {plan.Name}",
                     IsError: false);
         }
     }
@@ -56,8 +57,8 @@ internal static class StackConflicts
     private static IEnumerable<ComposeProblem> Missing(
         string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
         .Where(file => file.Request is null && there.All(one => one.Spec.Name != file.Name))
-        .Select(file => Error(file.Place, $"there is no {kind} {file.Name}: make it with swarmnet {kind} create "
-            + $"{file.Name} FILE, or write file: in place of external"));
+        .Select(file => Error(file.Place, $"external {kind} {file.Name} does not exist: create it with "
+            + $"swarmnet {kind} create {file.Name} FILE, or replace external with file"));
 
     /// <summary>Another content would go to the services of others, and removing the stack would take theirs away.
     /// </summary>
@@ -66,16 +67,16 @@ internal static class StackConflicts
         from pair in planned.Zip(steps, (file, step) => (file, step))
         where pair.step is { Kind: FileStepKind.Replace, Before: { } before }
             && StackNames.Of(before.Spec.Labels) != plan.Name
-        select Error(pair.file.Place, $"there is a {kind} {pair.file.Name} with another content already, and it is not "
-            + "of this stack: take it as it is with external: true, or give this one another name");
+        select Error(pair.file.Place, $"{kind} {pair.file.Name} already exists with different content and does not "
+            + "belong to this stack: set external: true to use it, or choose another name");
 
     private static IEnumerable<ComposeProblem> Services(StackPlan plan, StackState state)
     {
         var others = state.Services.Where(service => StackNames.Of(service) != plan.Name)
             .Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return plan.Services.Where(service => others.Contains(service.Spec.Name)).Select(service => Error(
-            service.Place, $"there is a service {service.Spec.Name} already, and it is not of this stack: take another "
-                + $"name for one of them, or remove it with swarmnet service rm {service.Spec.Name}"));
+            service.Place, $"service {service.Spec.Name} already exists and does not belong to this stack: choose "
+                + $"another name, or remove the existing service with swarmnet service rm {service.Spec.Name}"));
     }
 
     private static ComposeProblem Error(ComposePlace place, string text) => new(place, text, IsError: true);

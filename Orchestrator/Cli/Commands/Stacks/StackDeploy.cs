@@ -9,7 +9,7 @@ internal static class StackDeploy
     private const string OnlyTell = "--dry-run";
 
     public static CliCommand Build() => new(
-        "stack deploy", "Make the cluster have what Compose files say, and wait until it runs.", DeployAsync)
+        "stack deploy", "Deploy or update a stack from Compose files, and wait until it converges.", DeployAsync)
     {
         Examples =
         [
@@ -24,12 +24,12 @@ internal static class StackDeploy
         [
             ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags(),
             .. ConvergenceOptions.Flags(),
-            Flag.Switch(OnlyTell, "Change nothing: show what would be changed; exit code 7 when something would"),
+            Flag.Switch(OnlyTell, "Show the changes without applying them; exit code 7 if there are changes"),
         ],
     };
 
     public static CliCommand BuildDiff() => new(
-        "stack diff", "Show what a deployment would change; exit code 7 when something would, 0 when nothing.",
+        "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.",
         async (run, ct) => Tell(run, await PreviewAsync(run, ct)))
     {
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
@@ -41,7 +41,7 @@ internal static class StackDeploy
     };
 
     private static System.CommandLine.Option PruneFlag => Flag.Switch(
-        Prune, "Remove services of the stack that the files do not have");
+        Prune, "Remove services of the stack that are not in the Compose files");
 
     private static Task<StackSteps> PreviewAsync(Invocation run, CancellationToken ct) => StackPreview.MakeAsync(
         run, ComposeFiles.Plan(run, StackNames.Check(run.Arguments[0])), run.IsOn(Prune), ct);
@@ -59,7 +59,7 @@ internal static class StackDeploy
         if (run.IsOn(OnlyTell))
             return Tell(run, steps);
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
-            run.Error.WriteLine("Nothing is to be changed.");
+            run.Error.WriteLine("The stack is up to date.");
         await new StackDeployment(run, steps).SendAsync(ct);
         if (run.IsOn("--detach"))
             return ExitCode.Ok;

@@ -38,8 +38,8 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
         }
         catch (CliException e) when (e.Status is not null)
         {
-            throw new CliException(e.ExitCode, $"{name}: {e.Message}", e.Where, e.Fix ?? "What was sent before it "
-                + "stays. Put it right, and run the command again: it goes on from there.")
+            throw new CliException(e.ExitCode, $"{name}: {e.Message}", e.Where, e.Fix ?? "Earlier changes remain "
+                + "applied. Fix the cause and run the command again to continue the deployment.")
             {
                 Status = e.Status,
                 Code = e.Code,

@@ -39,8 +39,8 @@ internal static class StackDifferences
             if (file.Kind == FileStepKind.Create)
                 output.WriteLine($"{Come} {kind} {file.Name}");
             else if (file.Kind != FileStepKind.None)
-                output.WriteLine($"{Changed} {kind} {file.Name}: other "
-                    + (file.Kind == FileStepKind.Label ? "labels" : "content"));
+                output.WriteLine($"{Changed} {kind} {file.Name}: "
+                    + (file.Kind == FileStepKind.Label ? "labels changed" : "content changed"));
     }
 
     private static void Write(TextWriter output, ServiceStep step)
@@ -53,7 +53,7 @@ internal static class StackDifferences
         }
         if (step.Change is not { } change)
         {
-            output.WriteLine($"{Changed} service {step.Name}: has to wait for another: {step.InTheWay}");
+            output.WriteLine($"{Changed} service {step.Name}: must wait for another service: {step.InTheWay}");
             return;
         }
         output.WriteLine($"{Changed} service {step.Name}: {Replaced(change)}");
@@ -62,17 +62,17 @@ internal static class StackDifferences
     }
 
     private static string Waits(ServiceStep step) =>
-        step.InTheWay is { } why ? $", which has to wait: {why}"
+        step.InTheWay is { } why ? $", which must wait for another service: {why}"
             : step.Placement is not { } plan ? ""
             : plan.Placed == plan.Tasks ? $", {DecisionText.Count(plan.Tasks, "task")}"
-            : $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} fit now: {plan.Next.Reason}";
+            : $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} can be scheduled now: {plan.Next.Reason}";
 
     private static string Replaced(ServiceChangeDto change) => change.RunsAgain
-        ? "the job would run once more"
+        ? "the job would run again"
         : $"{change.Replaced} of {DecisionText.Count(change.Tasks, "task")} would be replaced";
 
     private static string Sum(StackSteps steps) =>
-        $"Nothing is changed. Services: {steps.Services.Count(step => step.Before is null)} to create, "
+        $"Nothing was changed. Services: {steps.Services.Count(step => step.Before is null)} to create, "
             + $"{steps.Services.Count(step => step.Before is not null && step.IsChange)} to change, "
             + $"{steps.Removed.Length} to remove.";
 }

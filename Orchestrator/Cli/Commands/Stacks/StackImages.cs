@@ -11,9 +11,9 @@ internal static class StackImages
 {
     public static IEnumerable<Option> Flags() =>
     [
-        Flag.Text(ImageFlags.Resolve, "Ask the registry what the tags mean now, so that all tasks run the same image: "
-            + "always, changed (only where the file has another image), never (default always)", "when"),
-        Flag.Switch(ImageFlags.WithAuth, "Give the nodes your credentials for the registries; see swarmnet login"),
+        Flag.Text(ImageFlags.Resolve, "Resolve image tags to digests, so that all tasks run the same image: "
+            + "always, changed (only images changed in the file), never (default always)", "when"),
+        Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
     ];
 
     /// <summary>Writes it into the wanted specification.</summary>

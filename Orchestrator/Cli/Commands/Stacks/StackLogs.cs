@@ -6,7 +6,7 @@ namespace Orchestrator.Cli.Commands.Stacks;
 internal static class StackLogs
 {
     public static CliCommand Build() =>
-        new("stack logs", "Show the logs of all services of a stack, in the order of time.", RunAsync)
+        new("stack logs", "Show the logs of all services of a stack, in chronological order.", RunAsync)
     {
         Examples = ["swarmnet stack logs --follow shop", "swarmnet stack logs --since 10m --grep error shop"],
         Usage = "STACK",

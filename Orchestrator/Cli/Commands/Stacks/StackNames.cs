@@ -35,7 +35,7 @@ internal static class StackNames
     public static async Task<CliException> NothingInAsync(Invocation run, string stack, CancellationToken ct) => new(
         ExitCode.NotFound, $"nothing found in stack: {stack}", null,
         Suggestions.DidYouMean(stack, (await ListAsync(run, ct)).Select(known => known.Key))
-            ?? "List them: swarmnet stack ls");
+            ?? "List the stacks: swarmnet stack ls");
 
     /// <summary>The names of all that it makes begin with its own.</summary>
     /// <exception cref="CliException">no such name would be taken</exception>
@@ -44,6 +44,6 @@ internal static class StackNames
             && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
             ? name
             : throw CliException.Usage(
-                $"\"{name}\" cannot be the name of a stack", null,
-                "Take letters, digits, - and _, with a letter or a digit first: swarmnet stack deploy shop");
+                $"\"{name}\" is not a valid stack name", null,
+                "Use letters, digits, - and _, starting with a letter or digit: swarmnet stack deploy shop");
 }

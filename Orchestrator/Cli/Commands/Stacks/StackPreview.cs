@@ -94,7 +94,7 @@ internal static class StackPreview
         {
             Field = field,
             Before = step.Kind == FileStepKind.Replace ? name : null,
-            After = step.Kind == FileStepKind.Replace ? $"{name} with another content" : name,
+            After = step.Kind == FileStepKind.Replace ? $"{name} with new content" : name,
         };
 
     /// <summary>

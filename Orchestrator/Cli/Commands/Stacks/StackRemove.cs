@@ -18,7 +18,7 @@ internal static class StackRemove
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
 
     public static CliCommand Build() => new(
-        "stack rm", "Remove stacks: their services, secrets, configs and networks; volumes stay.", RunAsync)
+        "stack rm", "Remove stacks with their services, secrets, configs and networks; volumes are kept.", RunAsync)
     {
         Examples = ["swarmnet stack rm shop"],
         Names = StackNames.Kind,
@@ -103,8 +103,8 @@ internal static class StackRemove
             var stopping = tasks.Count(task => !lost.Contains(task.NodeId ?? ""));
             if (stopping == 0)
             {
-                run.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still run on nodes that "
-                    + "do not answer. They stop when these are back.");
+                run.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still be running on "
+                    + "unreachable nodes. The nodes stop their tasks when they reconnect.");
                 return;
             }
             printer.Show([$"still stopping: {DecisionText.Count(stopping, "task")}"]);

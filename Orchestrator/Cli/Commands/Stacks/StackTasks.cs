@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Stacks;
 internal static class StackTasks
 {
     public static CliCommand Build() => new(
-        "stack ps", "List the tasks of a stack, with the reason where one does not run.", RunAsync)
+        "stack ps", "List the tasks of a stack, with the reason if a task is not running.", RunAsync)
     {
         Examples = ["swarmnet stack ps shop", "swarmnet stack ps --filter desired-state=running shop"],
         Usage = "STACK",
