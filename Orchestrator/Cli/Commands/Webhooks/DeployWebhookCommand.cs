@@ -10,12 +10,12 @@ internal static class DeployWebhookCommand
     private static readonly string[] Shown = ["ID", "Service", "CreatedAt"];
 
     public static CliCommand Build() => new(
-        "service hook", "Create a deploy webhook: a secret URL that updates the service's image on a POST request.",
+        "service webhook", "Create a deploy webhook: a secret URL that updates the service's image on a POST request.",
         RunAsync)
     {
         Examples =
         [
-            "swarmnet service hook web", "swarmnet service hook --ls", "swarmnet service hook --rm 4k2j9x",
+            "swarmnet service webhook web", "swarmnet service webhook --ls", "swarmnet service webhook --rm 4k2j9x",
             "curl -X POST 'URL?tag=1.2'",
         ],
         Usage = "SERVICE | --ls [SERVICE] | --rm ID [ID...]",
@@ -38,13 +38,13 @@ internal static class DeployWebhookCommand
             return run.Arguments.Count > 0
                 ? RemoveAsync(run, ct)
                 : throw CliException.Usage(
-                    "--rm requires a webhook id", InCommand, "List ids: swarmnet service hook --ls");
+                    "--rm requires a webhook id", InCommand, "List ids: swarmnet service webhook --ls");
         if (run.Arguments.Count > 1 || (run.Arguments.Count == 0 && !lists))
-            throw CliException.Usage("specify exactly one service", InCommand, "swarmnet service hook SERVICE");
+            throw CliException.Usage("specify exactly one service", InCommand, "swarmnet service webhook SERVICE");
         return lists ? ListAsync(run, ct) : CreateAsync(run, ct);
     }
 
-    private const string InCommand = "in \"swarmnet service hook\"";
+    private const string InCommand = "in \"swarmnet service webhook\"";
 
     private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
     {
