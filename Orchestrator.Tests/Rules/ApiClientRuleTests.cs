@@ -40,10 +40,10 @@ public sealed class ApiClientRuleTests
     }
 
     [Test]
-    public void The_reference_lists_exactly_the_error_codes()
+    public void The_API_page_lists_exactly_the_error_codes()
     {
-        var section = File.ReadAllText(Path.Combine(SourceTree.RootDirectory, "docs", "reference.md")).Split("\n## ")
-            .Single(text => text.StartsWith("API error codes", StringComparison.Ordinal));
+        var section = File.ReadAllText(Path.Combine(SourceTree.RootDirectory, "docs", "api.md")).Split("\n## ")
+            .Single(text => text.StartsWith("Error codes", StringComparison.Ordinal));
         Assert.That(
             Regex.Matches(section, @"^\| `(\w+)`", RegexOptions.Multiline).Select(row => row.Groups[1].Value),
             Is.EquivalentTo(typeof(ErrorCodes).GetFields().Select(code => code.GetRawConstantValue())));
