@@ -27,7 +27,7 @@ internal sealed class BadInputTests
     }
 
     [TestCase("""{"Name":""", 400, "invalid JSON")]
-    [TestCase("[]", 400, "object is needed")]
+    [TestCase("[]", 400, "expected an object")]
     [TestCase("null", 400, "")]
     [TestCase("", 400, "no body")]
     [TestCase("""{"Name":"a"} {"Name":"b"}""", 400, "invalid JSON")]

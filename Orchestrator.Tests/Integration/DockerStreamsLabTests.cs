@@ -117,7 +117,7 @@ public sealed class DockerStreamsLabTests : DockerLab
             var clock = Stopwatch.StartNew();
             var e = await Failing.Of(() => Engine.InspectAsync(id, default));
             Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Unavailable));
-            Assert.That(e.Message, Does.Contain("did not answer"));
+            Assert.That(e.Message, Does.Contain("did not respond"));
             Assert.That(clock.Elapsed, Is.LessThan(TimeSpan.FromSeconds(15)));
         }
         finally

@@ -77,7 +77,7 @@ internal sealed class HooksTests
             schemes.Add(door.Scheme);
             using var known = await caller.PostAsync(new Uri(door, path), null);
             Assert.That(((int)known.StatusCode, await known.Content.ReadAsStringAsync()),
-                Is.EqualTo((409, "{\"message\":\"service web runs 'swarmnet', which is no image of a registry\",\"code\":\"conflict\"}\n")));
+                Is.EqualTo((409, "{\"message\":\"service web runs 'swarmnet', which is not a registry image\",\"code\":\"conflict\"}\n")));
             using var unknown = await caller.PostAsync(new Uri(door, $"{path}x"), null);
             Assert.That((int)unknown.StatusCode, Is.EqualTo(404));
             Assert.That(manager.ReadLog(), Does.Not.Contain(path));

@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration;
 [NonParallelizable]
 public sealed class ImageLabTests
 {
-    private const string Old = "the image is what this node had already";
+    private const string Old = "using the image already on this node";
 
     private LabCluster _cluster = null!;
     private RegistryServer _registry = null!;
@@ -95,7 +95,7 @@ public sealed class ImageLabTests
         await CallAsync($"{address}?tag=2");
         await WaitVersionsAsync("third", "third");
 
-        Assert.That(await CallAsync($"{address}?tag=3"), Does.Contain("service web stays as it is").And.Contain("manifest unknown"));
+        Assert.That(await CallAsync($"{address}?tag=3"), Does.Contain("service web was not updated").And.Contain("manifest unknown"));
         await WaitVersionsAsync("third", "third");
         var history = (await ServiceAsync("history", "web")).Succeeded();
         Assert.That(history.Split('\n').Count(line => line.Contains("hook ")), Is.EqualTo(2), history);

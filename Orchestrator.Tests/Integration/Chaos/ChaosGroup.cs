@@ -155,6 +155,6 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
         }
     }
 
-    [GeneratedRegex("this manager leads the cluster now, in term")]
+    [GeneratedRegex("this manager is now the leader, in term")]
     private static partial Regex LeadsNow();
 }

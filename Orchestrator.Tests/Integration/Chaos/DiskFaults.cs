@@ -48,6 +48,6 @@ internal sealed class FullDisk : Fault
     {
         var disk = scene.Group.Disk!;
         disk.Fill();
-        return EndsAndComesBackAsync(scene, scene.Group.Managers[^1], "ends because of an error: disk full", disk.MakeRoom);
+        return EndsAndComesBackAsync(scene, scene.Group.Managers[^1], "exiting because of an error: disk full", disk.MakeRoom);
     }
 }

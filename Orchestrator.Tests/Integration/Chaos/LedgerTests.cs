@@ -110,7 +110,7 @@ internal sealed class LedgerTests
 
     [TestCase(201, "{}", WriteOutcome.Acknowledged)]
     [TestCase(500, "update out of sequence", WriteOutcome.Refused)]
-    [TestCase(503, "the change was not made: the managers got another leader. Try again", WriteOutcome.Refused)]
+    [TestCase(503, "the change was not applied because the leader changed. Try again", WriteOutcome.Refused)]
     [TestCase(500, "(it is not known whether the change was made: …)", WriteOutcome.Unknown)]
     public void An_answer_means_what_it_says(int status, string body, WriteOutcome outcome) =>
         Assert.That(WriteOutcomes.Of(new ApiAnswer(status, "application/json", body)), Is.EqualTo(outcome));
