@@ -208,7 +208,7 @@ internal sealed class ManagersTests
         await first.StartAgainAsync();
         await WaitWorkerAsync(first);
         await Eventually.True("the reason in its log",
-            () => first.ReadLog().Contains("another incarnation of the cluster, from before a recovery by force", StringComparison.Ordinal));
+            () => first.ReadLog().Contains("another incarnation of the cluster, from before a forced recovery", StringComparison.Ordinal));
         Assert.That((await first.SwarmnetAsync("node", "ls")).Errors, Does.Contain("not a swarm manager"));
         (await kept.SwarmnetAsync("node", "promote", "m2")).Succeeded();
         await kept.WaitReachableAsync(2);

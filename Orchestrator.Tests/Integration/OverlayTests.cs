@@ -227,7 +227,8 @@ internal sealed class OverlayTests(string runtime)
         await _cluster.CreateWebAsync("probed", ["--replicas", "2", "--publish", "8607:80", .. Ask("ready")]);
         var tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
-        await Eventually.Get("the reason", () => ErrorOfAsync(tasks[0]), error => error == "not ready: GET http://localhost:80/: no answer in 500ms");
+        await Eventually.Get("the reason", () => ErrorOfAsync(tasks[0]),
+            error => error == "not ready: GET http://localhost:80/: no response within 500ms");
         await AnsweredByAsync(tasks[1]);
         SignalAll(tasks[0].Pid, "CONT");
         await AnsweredByAsync(tasks[0], tasks[1]);
@@ -236,7 +237,8 @@ internal sealed class OverlayTests(string runtime)
         (await _cluster.Manager.SwarmnetAsync(["service", "update", "--quiet", "--restart-delay", "0s", .. Ask("live"), "probed"])).Succeeded();
         tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
-        await Eventually.Get("the end", () => ErrorOfAsync(tasks[0]), error => error == "not alive: GET http://localhost:80/: no answer in 500ms");
+        await Eventually.Get("the end", () => ErrorOfAsync(tasks[0]),
+            error => error == "liveness probe failed: GET http://localhost:80/: no response within 500ms");
         var next = await Eventually.Get("another in its place", () => _cluster.Api.RunningAsync("probed"),
             running => running.Length == 2 && running.All(task => task.Id != tasks[0].Id));
         await AnsweredByAsync([.. next]);

@@ -86,12 +86,12 @@ internal sealed class RecoveryTests
     {
         var manager = await _manager.SwarmnetAsync("doctor");
         Assert.That(manager.Output, Does.Contain("this host is a manager").And.Contain("1 manager, 1 reachable: none may fail"));
-        Assert.That(manager.Output, Does.Match(@"flush +a write is durable after \d+\.\d ms").And.Contain("certificate is good until"));
+        Assert.That(manager.Output, Does.Match(@"flush +a write is durable after \d+\.\d ms").And.Contain("certificate is valid until"));
         var worker = await _worker.SwarmnetAsync("doctor", "--format", "json");
         var checks = JsonNode.Parse(worker.Output)!.AsArray().Select(finding => (string)finding!["Check"]!);
         Assert.That(checks, Is.SupersetOf((string[])["node", "flush", "space", "certificate", "engine"]).And.No.Member("quorum"));
         (await _worker.SwarmnetAsync("leave")).Succeeded();
-        Assert.That((await _worker.SwarmnetAsync("doctor")).Output, Does.Contain("this host is in no cluster").And.Not.Contain("certificate"));
+        Assert.That((await _worker.SwarmnetAsync("doctor")).Output, Does.Contain("this host is not part of a cluster").And.Not.Contain("certificate"));
         await _worker.Kill9Async();
         var gone = await _worker.SwarmnetAsync("doctor");
         Assert.That(gone.ExitCode, Is.EqualTo(1), gone.ToString());
@@ -119,9 +119,9 @@ internal sealed class RecoveryTests
         bytes[^40] ^= 1;
         await File.WriteAllBytesAsync(changed, bytes);
 
-        Assert.That((await RestoreAsync(restored, _backup, wrong)).Errors, Does.Contain("passphrase is not the one"));
-        Assert.That((await RestoreAsync(restored, shorter)).Errors, Does.Contain("cut short"));
-        Assert.That((await RestoreAsync(restored, changed)).Errors, Does.Contain("changed or damaged"));
+        Assert.That((await RestoreAsync(restored, _backup, wrong)).Errors, Does.Contain("wrong passphrase"));
+        Assert.That((await RestoreAsync(restored, shorter)).Errors, Does.Contain("the backup is truncated"));
+        Assert.That((await RestoreAsync(restored, changed)).Errors, Does.Contain("modified or damaged"));
         Assert.That((await RestoreAsync(restored, _passphrase)).Errors, Does.Contain("not a backup"));
         Assert.That((await BackupAsync(restored)).Errors, Does.Contain("not a swarm manager"));
         Assert.That(Directory.GetFileSystemEntries(restored.DataDirectory).Select(Path.GetFileName), Is.EquivalentTo((string[])["lock"]));

@@ -31,7 +31,7 @@ internal sealed class ServiceCommandsTests
         var failed = await _daemon.SwarmnetAsync("service", "create", "--quiet", "--name", "bad",
             "--restart-max-attempts", "1", "--restart-delay", "100ms", "sh", "-c", "exit 3");
         Assert.That(failed.ExitCode, Is.EqualTo(6), failed.ToString());
-        Assert.That(failed.Errors, Does.Contain("will not be started again").And.Contain("non-zero exit (3)"));
+        Assert.That(failed.Errors, Does.Contain("will not be restarted").And.Contain("non-zero exit (3)"));
         var wanted = await _daemon.SwarmnetAsync("service", "ps", "-q", "--filter", "desired-state=running", "ok", "bad");
         Assert.That(wanted.Succeeded(), Is.Empty, "what has ended for good is not wanted to run");
     }

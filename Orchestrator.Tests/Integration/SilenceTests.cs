@@ -48,7 +48,7 @@ internal sealed class SilenceTests
         await PassedAsync(DownAfter * 3);
 
         await NothingIsReplacedAsync();
-        Assert.That(_manager.ReadLog(), Does.Contain("stood still").And.Not.Contains("is down"));
+        Assert.That(_manager.ReadLog(), Does.Contain("This manager stalled").And.Not.Contains("is down"));
     }
 
     [TestCase("TERM")]

@@ -39,7 +39,7 @@ internal sealed class TelemetryExportTests
             body.StartsWith($"{path} ", StringComparison.Ordinal) && words.All(word => body.Contains(word, StringComparison.Ordinal)));
         await Eventually.True("what the request and the task took", () =>
             Came("/v1/traces", "POST /services/create", "host1") && Came("/v1/traces", "commit") && Came("/v1/traces", "task start"));
-        await Eventually.True("the log", () => Came("/v1/logs", "swarmnet {Version} serves", "host1"));
+        await Eventually.True("the log", () => Came("/v1/logs", "swarmnet {Version} is listening on", "host1"));
         await Eventually.True("the use of a task at the collector", () => bodies.Any(body =>
             body.StartsWith("/v1/metrics ", StringComparison.Ordinal) && body.Contains("swarm_manager_nodes")
             && body.Contains("swarmnet_task_memory_bytes") && body.Contains("zone") && body.Contains("host1")));
@@ -57,7 +57,7 @@ internal sealed class TelemetryExportTests
                 .Add("OTEL_METRIC_EXPORT_INTERVAL", "200"),
         });
         await Eventually.True("a word about the collector", () =>
-            daemon.ReadLog().Contains($"The collector at {socket.LocalEndPoint} does not take the metrics"));
+            daemon.ReadLog().Contains($"The collector at {socket.LocalEndPoint} does not accept metrics"));
     }
 
     [TestCase("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4317")]

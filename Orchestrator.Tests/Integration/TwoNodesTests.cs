@@ -52,8 +52,9 @@ internal sealed class TwoNodesTests
         var drained = await _manager.SwarmnetAsync(
             "node", "update", "--availability", "drain", "--wait", "--deadline", "3s", "worker");
         drained.Succeeded();
-        Assert.That(drained.Errors, Does.Contain("1 task left there").And.Contain("bound.1 stays until its successor runs")
-            .And.Contain("no suitable node").And.EndWith("no task is left there\n"));
+        Assert.That(drained.Errors, Does.Contain("1 task remaining on the node")
+            .And.Contain("bound.1 keeps running; its replacement is waiting")
+            .And.Contain("no suitable node").And.EndWith("no tasks remain on the node\n"));
         (await _manager.SwarmnetAsync("node", "update", "--availability", "active", "worker")).Succeeded();
         await _manager.Api.WaitRunningAsync("bound", 1);
         Assert.That((await _manager.SwarmnetAsync("node", "inspect", "worker")).Succeeded(),

@@ -77,7 +77,7 @@ internal sealed class UpgradeTests(string release)
         await using var old = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "old1", Program = _released });
         var refused = await TryJoinAsync(old, (string)tokens["Manager"]!, address);
         Assert.That(refused.ExitCode, Is.Not.Zero);
-        Assert.That(refused.Errors, Does.Contain("install version"), refused.ToString());
+        Assert.That(refused.Errors, Does.Contain("install the leader's version ("), refused.ToString());
         (await TryJoinAsync(old, (string)tokens["Worker"]!, address)).Succeeded();
         // A join returns before the node has its session.
         await Eventually.Get("two ready nodes", () => manager.Api.ReadAsync("/nodes"),

@@ -44,7 +44,7 @@ internal sealed class VolumeLabTests
 
         Assert.That(await Lab.DockerAsync(host, "run", "--name", "reader", "-v", "shop:/data", "busybox:local", "ls", "/data"),
             Is.EqualTo("table\n"));
-        Assert.That((await _cluster.RunAsync("volume", "rm", "--stale", "shop")).Errors, Does.Contain("container reader uses it"));
+        Assert.That((await _cluster.RunAsync("volume", "rm", "--stale", "shop")).Errors, Does.Contain("container reader uses the volume"));
         await Lab.DockerAsync(host, "rm", "reader");
         await _cluster.MustAsync("volume rm --stale shop");
         Assert.That(await Lab.DockerAsync(host, "volume", "ls"), Does.Not.Contain("shop"));

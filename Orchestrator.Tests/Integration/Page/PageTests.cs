@@ -267,7 +267,7 @@ internal sealed class PageTests
     public async Task Who_may_only_look_has_no_button_that_changes_something()
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 1, "sleep", "6000"));
-        var page = await OpenAsync("services/web", "--look-only");
+        var page = await OpenAsync("services/web", "--read-only");
         await Expect(page.GetByText("read-only", new() { Exact = true })).ToBeVisibleAsync();
         await Expect(page.GetByText("1/1")).ToBeVisibleAsync();
         Assert.That(await page.GetByRole(AriaRole.Button).AllInnerTextsAsync(), Is.EqualTo((string[])["Skip to content", "Sign out"]));
