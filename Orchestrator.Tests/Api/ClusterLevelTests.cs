@@ -30,25 +30,25 @@ public sealed class ClusterLevelTests
 
     [Test]
     public void An_older_manager_is_named() => Refuses(
-        "networks are not available yet: manager host2 (node host2) runs an older version of swarmnet; upgrade it, then "
-            + "this works by itself",
+        "networks are not available yet: manager host2 (node host2) runs an older version of swarmnet; upgrade it to "
+            + "enable the feature automatically",
         Member("host1", 5), Member("host2", 4), Member("host3", 0));
 
     [Test]
     public void All_older_managers_are_named() => Refuses(
         "networks are not available yet: managers host2 (node host2), host3 (node host3) run an older version of "
-            + "swarmnet; upgrade them, then this works by itself",
+            + "swarmnet; upgrade them to enable the feature automatically",
         Member("host1", 5), Member("host2", 4), Member("host3", 4));
 
     [Test]
     public void A_manager_that_is_away_is_named_when_no_other_is_older() => Refuses(
         "networks are not available yet: manager host3 (node host3) cannot be reached, and may run an older version of "
-            + "swarmnet; bring back what is away, with this version, or demote it, then this works by itself",
+            + "swarmnet; bring each unreachable manager back with this version, or demote it, to enable the feature automatically",
         Member("host1", 5), Member("host2", 5), Member("host3", 0));
 
     [Test]
     public void Between_the_last_upgrade_and_the_new_level_one_is_told_to_wait() => Refuses(
-        "networks are not available yet: all managers run a version that has them, and are changing over; try again in a "
+        "networks are not available yet: all managers support the feature and are enabling it; try again in a "
             + "moment",
         Member("host1", 5), Member("host2", 5));
 

@@ -195,7 +195,7 @@ public sealed class DockerCliTests
         Assert.That(await OkAsync("network", "inspect", "--verbose", "--format", format, "deep"),
             Is.EqualTo("true 10.77.0.0/24 10.77.0.128/25 map[encrypted:]"));
         Assert.That(await OkAsync("network", "prune", "-f"), Is.EqualTo("Deleted Networks:\ndeep"));
-        Assert.That((await RunAsync("network", "create", "mine"))!.Error, Does.Contain("use --driver overlay"));
+        Assert.That((await RunAsync("network", "create", "mine"))!.Error, Does.Contain("Use --driver overlay"));
         Assert.That((await RunAsync("network", "rm", "nope"))!.Error, Does.Contain("network nope not found"));
     }
 

@@ -86,7 +86,7 @@ public sealed class EventEndpointTests
         host.Store.ReadSnapshot(host.State.Index, older)();
         using var events = await FollowAsync("", "&since=1.5");
         Assert.That(await NextAsync(events), Does.Match(
-            @"^daemon history swarmnet \{""message"":""events until \d{4}-\d\d-\d\dT[0-9:]{8}Z are not kept any more""\}$"));
+            @"^daemon history swarmnet \{""message"":""events until \d{4}-\d\d-\d\dT[0-9:]{8}Z are no longer retained""\}$"));
         await host.CreateServiceAsync("db");
         Assert.That(await NextAsync(events), Does.EndWith("""{"name":"db"}"""), "it goes on with what comes");
     }
@@ -133,11 +133,11 @@ public sealed class EventEndpointTests
         Assert.That(() => ReadAsync(events), Throws.InstanceOf<IOException>());
     }
 
-    [TestCase("after=5", "'5' is no place of an event")]
+    [TestCase("after=5", "'5' is not a valid event cursor")]
     public async Task A_place_that_is_none_is_refused(string argument, string why)
     {
         var answer = await host.GetAsync($"/events?{argument}");
-        Assert.That((answer.Status, answer.Message), Is.EqualTo((400, $"after: {why}: need one like 48123-0")));
+        Assert.That((answer.Status, answer.Message), Is.EqualTo((400, $"after: {why}: expected a value such as 48123-0")));
     }
 
     [TestCase("since=yesterday")]
@@ -146,7 +146,7 @@ public sealed class EventEndpointTests
     {
         var answer = await host.GetAsync($"/events?{argument}");
         Assert.That(answer.Status, Is.EqualTo(400));
-        Assert.That(answer.Message, Does.Contain("is no unix time in seconds"));
+        Assert.That(answer.Message, Does.Contain("is not a Unix timestamp in seconds"));
     }
 
     private async Task<StreamReader> FollowAsync(string filters, string more = "")

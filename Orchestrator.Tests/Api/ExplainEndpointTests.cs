@@ -33,7 +33,7 @@ public sealed class ExplainEndpointTests
         Assert.That(told["Next"]!["Best"]!.ToJsonString(), Is.EqualTo(
             $$$"""[{"NodeID":"{{{FakeNode.Id}}}","Name":"manager1","Fits":true,"Score":{"Failures":0,"UnmetWishes":0,"TasksOfService":0,"ReservedPercent":0,"Tasks":0}}]"""));
         Assert.That(told["Next"]!["Refusals"]!.ToJsonString(), Is.EqualTo(
-            """[{"Filter":"ready","Nodes":1,"Summary":"1 node not available for new tasks","Wakes":"a node becomes ready","Shown":[{"NodeID":"node2","Name":"worker2","Fits":false,"Filter":"ready","Detail":"its availability is drain","Remedy":"swarmnet node update --availability active worker2"}]}]"""));
+            """[{"Filter":"ready","Nodes":1,"Summary":"1 node not available for new tasks","Wakes":"a node becomes ready","Shown":[{"NodeID":"node2","Name":"worker2","Fits":false,"Filter":"ready","Detail":"the node\u0027s availability is drain","Remedy":"swarmnet node update --availability active worker2"}]}]"""));
 
         await host.AddTaskAsync(web, 1, TaskState.Pending);
         told = (await host.GetAsync($"/v1.50/swarmnet/v1/explain/services/{web.Id.Value[..5]}")).Json;
@@ -93,7 +93,7 @@ public sealed class ExplainEndpointTests
         told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{waits.Id}")).Json;
         Assert.That(((int)told["Next"]!["Fitting"]!, told["Node"]), Is.EqualTo((0, (object?)null)));
         Assert.That((string)told["Next"]!["Reason"]!, Is.EqualTo(
-            "no suitable node (host-mode port already in use on 1 node; 1 node not available for new tasks); tried again when a task ends, or a node becomes ready"));
+            "no suitable node (host-mode port already in use on 1 node; 1 node not available for new tasks); retried when a task ends, or a node becomes ready"));
     }
 
     [Test]
@@ -148,7 +148,7 @@ public sealed class ExplainEndpointTests
         Assert.That(((int)told["Tasks"]!, (long)told["Reserved"]!["MemoryBytes"]!, (long)told["Capacity"]!["MemoryBytes"]!), Is.EqualTo((1, 3L << 30, 4L << 30)));
         Assert.That(told["Waiting"]!.AsArray().Select(waiting => ((string)waiting!["Name"]!, (string?)waiting["Verdict"]!["Detail"])), Is.EqualTo(new[]
         {
-            ("big", "asked memory 3GiB, free 1GiB of 4GiB"), ("small", null),
+            ("big", "requires memory 3GiB, free 1GiB of 4GiB"), ("small", null),
         }));
     }
 
@@ -184,7 +184,7 @@ public sealed class ExplainEndpointTests
         Assert.That((await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json["Networks"]!.ToJsonString(), Is.EqualTo(
             """{"Encrypts":true,"ClosedPorts":["tcp/80 nginx (812)"]}"""));
         Assert.That((await host.GetAsync("/swarmnet/v1/explain/nodes/worker2")).Json["Networks"]!.ToJsonString(), Is.EqualTo(
-            """{"Err":"it cannot carry networks: networks need nft","Encrypts":false}"""));
+            """{"Err":"networking is unavailable on the node: networks need nft","Encrypts":false}"""));
     }
 
     [Test]
@@ -197,7 +197,7 @@ public sealed class ExplainEndpointTests
         var closed = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json["Closed"]!.AsArray();
         Assert.That(closed.Select(node => ((string)node!["Name"]!, (string)node["Why"]!)), Is.EqualTo(new[]
         {
-            ("manager1", "tcp/80 nginx (812)"), ("worker2", "it cannot carry networks: networks need nft"),
+            ("manager1", "tcp/80 nginx (812)"), ("worker2", "networking is unavailable on the node: networks need nft"),
         }));
         Assert.That((await host.GetAsync("/swarmnet/v1/explain/services/own")).Json["Closed"], Is.Null);
     }
@@ -211,7 +211,7 @@ public sealed class ExplainEndpointTests
         var task = await host.AddTaskAsync(host.State.ServiceNamed("web")!, 1, TaskState.Pending);
         var refusal = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{task.Id}")).Json["Next"]!["Refusals"]!.AsArray()
             .Single(refusals => (string)refusals!["Filter"]! == "networks")!["Shown"]![0]!;
-        Assert.That(((string)refusal["Name"]!, (string)refusal["Detail"]!), Is.EqualTo(("manager1", "it cannot carry networks: networks need nft")));
+        Assert.That(((string)refusal["Name"]!, (string)refusal["Detail"]!), Is.EqualTo(("manager1", "networking is unavailable on the node: networks need nft")));
         var waiting = (await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json["Waiting"]![0]!;
         Assert.That(((string)waiting["Name"]!, (string)waiting["Verdict"]!["Filter"]!), Is.EqualTo(("web", "networks")));
     }

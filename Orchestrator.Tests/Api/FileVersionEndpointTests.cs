@@ -49,14 +49,14 @@ public sealed class FileVersionEndpointTests
     public async Task A_rollback_is_a_new_version_with_older_data()
     {
         await CreateAsync("configs", "one");
-        await RefusedAsync("/configs/db/rollback", "", 400, "config db has no version before this one");
+        await RefusedAsync("/configs/db/rollback", "", 400, "config db has no previous version");
         await AddAsync("configs", "two", 201);
         Assert.That(await RollBackAsync(""), Is.EqualTo((201, 3, "one")));
         Assert.That(await RollBackAsync(""), Is.EqualTo((201, 4, "two")), "a second one takes the first one back");
         Assert.That(await RollBackAsync("?to=2"), Is.EqualTo((200, 4, "two")));
         Assert.That(await RollBackAsync("?to=1"), Is.EqualTo((201, 5, "one")));
-        await RefusedAsync("/configs/db/rollback?to=9", "", 404, "config db has no version 9 any more: see swarmnet config history db");
-        await RefusedAsync("/configs/db/rollback?to=x", "", 400, "to: 'x' is no number of a version");
+        await RefusedAsync("/configs/db/rollback?to=9", "", 404, "config db has no stored version 9: see swarmnet config history db");
+        await RefusedAsync("/configs/db/rollback?to=x", "", 400, "to: 'x' is not a valid version number");
 
         async Task<(int Status, int Number, string Data)> RollBackAsync(string query)
         {
@@ -69,8 +69,8 @@ public sealed class FileVersionEndpointTests
 
     [TestCase("/secrets/nothing/versions", """{"Data":"b25l"}""", 404, "secret nothing not found")]
     [TestCase("/secrets/db/versions", "{}", 400, "secret data must be larger than 0 and less than 512000 bytes")]
-    [TestCase("/secrets/db/versions", """{"Data":"b25l","Name":"other"}""", 400, "Name: all versions of secret db have its name, not 'other'")]
-    [TestCase("/secrets/db/versions", """{"Data":"b25l","Driver":{"Name":"vault"}}""", 501, "Driver: a secret whose data a plugin has ('vault') is not available yet")]
+    [TestCase("/secrets/db/versions", """{"Data":"b25l","Name":"other"}""", 400, "Name: a new version cannot rename secret db to 'other'")]
+    [TestCase("/secrets/db/versions", """{"Data":"b25l","Driver":{"Name":"vault"}}""", 501, "Driver: a secret provided by a plugin ('vault') is not available yet")]
     [TestCase("/secrets/db/versions", """{"Data":"no base64!"}""", 400, "invalid JSON: Data has a value of the wrong type")]
     public async Task What_makes_no_sense_is_refused(string path, string body, int status, string message)
     {

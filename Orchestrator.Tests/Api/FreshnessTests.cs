@@ -123,9 +123,9 @@ public sealed class FreshnessTests
         }));
     }
 
-    [TestCase("GET", "/nodes?consistency=eventual", "consistency: 'eventual' is not known: give 'strong'")]
-    [TestCase("GET", "/nodes?consistency=stale&consistency=stale", "consistency: 'stale,stale' is not known")]
-    [TestCase("DELETE", "/services/web?consistency=stale", "consistency: 'stale' is for reads")]
+    [TestCase("GET", "/nodes?consistency=eventual", "consistency: unknown value 'eventual': use 'strong'")]
+    [TestCase("GET", "/nodes?consistency=stale&consistency=stale", "consistency: unknown value 'stale,stale'")]
+    [TestCase("DELETE", "/services/web?consistency=stale", "consistency: 'stale' is only valid for reads")]
     public async Task A_consistency_that_makes_no_sense_is_refused(string method, string path, string message)
     {
         var answer = await host.SendAsync(method, path);
@@ -159,7 +159,7 @@ public sealed class FreshnessTests
         host.Proposer.Refusal = new Refusal(RefusalKind.Stale, "leadership");
         var answer = await host.PostAsync("/services/create", """{"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""");
         Assert.That(answer.Status, Is.EqualTo(503));
-        Assert.That(answer.Message, Does.StartWith("the change was not made: the managers got another leader"));
+        Assert.That(answer.Message, Does.StartWith("the change was not applied because the leader changed"));
     }
 
     private Task CreateNodeAsync(string id) => host.ApplyAsync(Change.Create(ApiHost.SampleNode(id, id)));

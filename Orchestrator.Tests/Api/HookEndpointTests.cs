@@ -41,17 +41,17 @@ public sealed class HookEndpointTests
     }
 
     [TestCase(""" "Name":"a b","Url":"https://receiver.invalid","Events":["*"] """, "name must be valid as a DNS name component")]
-    [TestCase(""" "Name":"a","Events":["*"] """, "Url: need an address")]
-    [TestCase(""" "Name":"a","Url":"ftp://receiver.invalid","Events":["*"] """, "Url: need an address")]
-    [TestCase(""" "Name":"a","Url":"https://receiver.invalid:0","Events":["*"] """, "Url: need an address")]
-    [TestCase(""" "Name":"a","Url":"https://ann:pass@receiver.invalid","Events":["*"] """, "Url: user and password")]
+    [TestCase(""" "Name":"a","Events":["*"] """, "Url: expected a URL")]
+    [TestCase(""" "Name":"a","Url":"ftp://receiver.invalid","Events":["*"] """, "Url: expected a URL")]
+    [TestCase(""" "Name":"a","Url":"https://receiver.invalid:0","Events":["*"] """, "Url: expected a URL")]
+    [TestCase(""" "Name":"a","Url":"https://ann:pass@receiver.invalid","Events":["*"] """, "Url: a username and password")]
     [TestCase(""" "Name":"a","Url":"http://127.0.0.1:1/","Events":["*"] """, "Url: 127.0.0.1 is a loopback address")]
     [TestCase(""" "Name":"a","Url":"http://[::1]:1/","Events":["*"] """, "Url: ::1 is a loopback address")]
-    [TestCase(""" "Name":"a","Url":"https://receiver.invalid" """, "Events: none is named")]
+    [TestCase(""" "Name":"a","Url":"https://receiver.invalid" """, "Events: at least one is required")]
     [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["task.faild"] """, "Events: 'task.faild'")]
     [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Filters":["web"] """, "invalid filter 'web'")]
     [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Filters":["x=1"] """, "Invalid filter 'x'")]
-    [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Secret":"short" """, "Secret: need whsec_")]
+    [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Secret":"short" """, "Secret: expected whsec_")]
     public async Task What_could_not_work_is_refused_and_says_why(string members, string why)
     {
         var answer = await CreateAsync(members);
@@ -59,10 +59,10 @@ public sealed class HookEndpointTests
         Assert.That(host.State.Hooks, Is.Empty);
     }
 
-    [TestCase("", 400, "need either place")]
-    [TestCase("?place=1", 400, "place: '1' is no place of an event")]
-    [TestCase("?place=7777-0", 400, "there is no event 7777-0 any more")]
-    [TestCase("?from=7777-0", 400, "there is no event 7777-0 any more")]
+    [TestCase("", 400, "specify either 'place'")]
+    [TestCase("?place=1", 400, "place: '1' is not a valid event cursor")]
+    [TestCase("?place=7777-0", 400, "event 7777-0 is no longer retained")]
+    [TestCase("?from=7777-0", 400, "event 7777-0 is no longer retained")]
     public async Task Only_events_that_are_kept_are_sent_again(string arguments, int status, string why)
     {
         await CreateAsync(""" "Name":"alarm","Url":"https://receiver.invalid/in","Events":["*"] """);

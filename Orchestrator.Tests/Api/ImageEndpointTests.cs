@@ -44,16 +44,16 @@ public sealed class ImageEndpointTests
         Assert.That((await AskAsync($"/distribution/{registry.Host}/app:1/json")).Status, Is.EqualTo(401));
         var missing = await AskAsync($"/distribution/{registry.Host}/app:2/json", registry.Credentials.ToHeader());
         Assert.That((missing.Status, missing.Message),
-            Is.EqualTo((404, $"the registry {registry.Host} refuses: manifest unknown")));
+            Is.EqualTo((404, $"the registry {registry.Host} refused the request: manifest unknown")));
         var wrong = new RegistryCredentials { User = "ann", Password = "wrong one" }.ToHeader();
         var refused = await AskAsync($"/distribution/{registry.Host}/app:1/json", wrong);
         Assert.That(refused.Status, Is.EqualTo(401));
         Assert.That(refused.Body, Does.Not.Contain("wrong one").And.Not.Contain(wrong));
     }
 
-    [TestCase("/distribution/a//b/json", null, 400, "invalid reference format: 'a//b' is no name of an image")]
+    [TestCase("/distribution/a//b/json", null, 400, "invalid reference format: 'a//b' is not a valid name for an image")]
     [TestCase("/distribution/app:1", null, 404, "page not found")]
-    [TestCase("/distribution/localhost:1/app/json", "c2VjcmV0", 400, "X-Registry-Auth cannot be read: it is to be JSON in base64")]
+    [TestCase("/distribution/localhost:1/app/json", "c2VjcmV0", 400, "X-Registry-Auth cannot be read: expected base64-encoded JSON")]
     public async Task What_cannot_be_asked_is_refused(string path, string? header, int status, string message)
     {
         var answer = await AskAsync(path, header);
@@ -67,7 +67,7 @@ public sealed class ImageEndpointTests
         await host.ApplyAsync(Change.Update(node with { Description = node.Description with { Runtime = "process" } }));
         var answer = await AskAsync($"/distribution/{registry.Host}/app:1/json");
         Assert.That((answer.Status, answer.Message),
-            Is.EqualTo((501, "the nodes of this cluster run programs of their own, not images")));
+            Is.EqualTo((501, "the nodes of this cluster run plain processes, not images")));
         Assert.That(registry.Asked, Is.Empty);
     }
 
@@ -80,7 +80,7 @@ public sealed class ImageEndpointTests
     }
 
     [TestCase(RegistryServer.Password, 200, "Login Succeeded")]
-    [TestCase("wrong one", 401, "it does not take the credentials")]
+    [TestCase("wrong one", 401, "invalid credentials")]
     public async Task A_login_is_tried_out(string password, int status, string message)
     {
         var answer = await host.PostAsync("/auth", $$"""

@@ -56,7 +56,7 @@ public sealed class LogEndpointTests
         await host.ApplyAsync(Change.Create(task with { Id = new TaskId($"7{task.Id.Value[1..]}"), Slot = 2 })); // its id is no slot
         var answer = await host.GetAsync("/services/web/logs?stdout=1&task=7");
         Assert.That(answer.Status, Is.EqualTo(404));
-        Assert.That(answer.Message, Does.EndWith("the beginning of an id: 7"));
+        Assert.That(answer.Message, Does.EndWith("ID prefix: 7"));
     }
 
     [Test]

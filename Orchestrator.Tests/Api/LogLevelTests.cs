@@ -19,8 +19,8 @@ public sealed class LogLevelTests
     public void An_area_has_its_own_level_or_that_of_all(string text, string category, LogLevel level, bool isWritten) =>
         Assert.That(new LogLevels(text).Allows(category, level), Is.EqualTo(isWritten));
 
-    [TestCase("loud", "'loud' is no level: use one of trace, debug, info, warning, error")]
-    [TestCase("info,disks=debug", "no area of the log is 'disks': use one of agents, api,")]
+    [TestCase("loud", "'loud' is not a valid log level: use one of trace, debug, info, warning, error")]
+    [TestCase("info,disks=debug", "unknown log area 'disks': use one of agents, api,")]
     public async Task What_makes_no_sense_is_refused_and_changes_nothing(string text, string why)
     {
         await using var host = await ApiHost.StartAsync();

@@ -48,9 +48,9 @@ public sealed class ManagerLossTests
 
     [Test]
     public void A_refusal_names_the_margin_and_what_to_do() =>
-        Assert.That(RefusalOf("1+ 2+ 3-", "2", force: false), Is.EqualTo(Quorum + ": without node m2, 1 of the 2 managers "
-            + "that are left can be reached, and 2 are needed to decide anything. Bring managers back first, or demote one "
-            + "that is away; swarmnet node demote --force only if those who are away never come back"));
+        Assert.That(RefusalOf("1+ 2+ 3-", "2", force: false), Is.EqualTo(Quorum + ": without node m2, 1 of the 2 remaining managers "
+            + "are reachable, and 2 are needed for a quorum. Bring managers back first, or demote an unreachable one; "
+            + "use swarmnet node demote --force only if the unreachable managers will never return"));
 
     [Test]
     public void The_decision_rests_on_the_managers_that_stay()

@@ -165,7 +165,7 @@ public sealed class NetworkEndpointTests
             Description = new NodeDescription { Hostname = "worker2", Networking = new NodeNetworking { PublicKey = "key" } },
         }));
         Assert.That((string)(await host.PostAsync("/networks/create", body)).Json["Warning"]!,
-            Does.StartWith("tasks on it wait, since manager1 cannot encrypt: they need ").And.Contain("wireguard-tools"));
+            Does.StartWith("tasks on this network will wait, because manager1 cannot encrypt: on those nodes, install ").And.Contain("wireguard-tools"));
         await host.SendAsync("DELETE", "/networks/safe");
         var node = host.State.Node(FakeNode.Id)!;
         await host.ApplyAsync(Change.Update(node with
@@ -218,11 +218,11 @@ public sealed class NetworkEndpointTests
         const string another = """{"Name":"mesh","Driver":"overlay","Ingress":true}""";
         var answer = await host.PostAsync("/networks/create", another);
         Assert.That((answer.Status, answer.Message), Is.EqualTo((409, "ingress network (ingressid) is already present: ingress. "
-            + "Remove it first; it may go while no service publishes ports on every node")));
+            + "Remove it first; that is possible while no service publishes ports through the routing mesh")));
         var web = await CreateServiceAsync("web", null, """{"TargetPort":80}""");
         answer = await host.SendAsync("DELETE", "/networks/ingress");
         Assert.That(answer.Message, Is.EqualTo($"ingress network ingress cannot be removed because service web ({web.Id}) depends on "
-            + "it: it publishes ports on every node"));
+            + "it: the service publishes ports through the routing mesh"));
         await host.SendAsync("DELETE", "/services/web");
         Assert.That((await host.SendAsync("DELETE", "/networks/ingress")).Status, Is.EqualTo(204));
         Assert.That((await host.PostAsync("/networks/create", another)).Status, Is.EqualTo(201));
@@ -258,19 +258,19 @@ public sealed class NetworkEndpointTests
 
     [Test]
     public async Task A_prune_with_an_odd_age_is_refused() => Assert.That(
-        (await PruneAsync("""{"until":{"yesterday":true}}""")).Message, Does.StartWith("Invalid filter 'until=yesterday': need an age like 24h"));
+        (await PruneAsync("""{"until":{"yesterday":true}}""")).Message, Does.StartWith("Invalid filter 'until=yesterday': expected a duration such as 24h"));
 
     [TestCase("""{"Name":"a b"}""", 400, "name must be valid as a DNS name component")]
     [TestCase("""{}""", 400, "name must be valid")]
-    [TestCase("""{"Name":"host"}""", 409, "network with name host already exists: every node has one of its own")]
+    [TestCase("""{"Name":"host"}""", 409, "network with name host already exists: it is predefined on every node")]
     [TestCase("""{"Name":"Ingress"}""", 409, "network with name Ingress already exists")]
-    [TestCase("""{"Name":"a","Driver":"bridge"}""", 400, "Driver: a network of driver 'bridge' belongs to the engine of one node")]
+    [TestCase("""{"Name":"a","Driver":"bridge"}""", 400, "Driver: a network with driver 'bridge' is local to one node's engine")]
     [TestCase("""{"Name":"a","Driver":"overlay","Scope":"local"}""", 400, "Scope: an overlay network spans all nodes")]
     [TestCase("""{"Name":"a","Scope":"global"}""", 400, "Scope: unknown value 'global'")]
     [TestCase("""{"Name":"a","Driver":"host","Scope":"swarm"}""", 400, "Driver: only one instance of \"host\" network is allowed")]
-    [TestCase("""{"Name":"a","Driver":"macvlan","Scope":"swarm","IPAM":{"Config":[{"Subnet":"10.1.0.0/24"}]}}""", 400, "IPAM.Config: addresses of a network of driver 'macvlan'")]
+    [TestCase("""{"Name":"a","Driver":"macvlan","Scope":"swarm","IPAM":{"Config":[{"Subnet":"10.1.0.0/24"}]}}""", 400, "IPAM.Config: with driver 'macvlan', each node's engine assigns the addresses")]
     [TestCase("""{"Name":"a","ConfigFrom":{"Network":"b"}}""", 400, "ConfigFrom: an overlay network")]
-    [TestCase("""{"Name":"a","ConfigOnly":true}""", 501, "ConfigOnly: a configuration is kept by the engine")]
+    [TestCase("""{"Name":"a","ConfigOnly":true}""", 501, "ConfigOnly: config-only networks are stored by each node's engine")]
     [TestCase("""{"Name":"a","EnableIPv4":false}""", 501, "EnableIPv4: networks without IPv4")]
     [TestCase("""{"Name":"a","IPAM":{"Driver":"dhcp"}}""", 501, "IPAM.Driver: 'dhcp'")]
     [TestCase("""{"Name":"a","IPAM":{"Options":{"x":"y"}}}""", 400, "IPAM.Options")]
@@ -301,7 +301,7 @@ public sealed class NetworkEndpointTests
         Assert.That((string)(await host.GetAsync("/networks/lan")).Json["Driver"]!, Is.EqualTo("bridge"));
         Assert.That((await host.GetAsync("/networks/lan?scope=swarm")).Status, Is.EqualTo(404));
         Assert.That((await host.PostAsync("/services/create", """{"Name":"w","TaskTemplate":{"ContainerSpec":{"Image":"i"},"Networks":[{"Target":"lan"}]}}""")).Message,
-            Does.StartWith("network lan not found in the cluster; services are on networks that span its nodes"));
+            Does.StartWith("network lan not found in the cluster; services need a cluster-wide network"));
         Assert.That((await host.PostAsync("/networks/create", """{"Name":"Ingress","Driver":"bridge"}""")).Status, Is.EqualTo(409));
         Assert.That((await host.SendAsync("DELETE", $"/networks/{FakeEngine.IdOf("lan")[..12]}")).Status, Is.EqualTo(204));
         Assert.That(engine.Made, Is.Empty);
@@ -353,7 +353,7 @@ public sealed class NetworkEndpointTests
     [Test]
     public async Task An_option_without_effect_is_told() => Assert.That(
         (string)(await host.PostAsync("/networks/create", """{"Name":"a","Options":{"com.docker.network.driver.mtu":"1400"}}""")).Json["Warning"]!,
-        Does.StartWith("kept, but without effect: option com.docker.network.driver.mtu"));
+        Does.StartWith("option com.docker.network.driver.mtu is stored but has no effect"));
 
     [TestCase("vip", false)]
     [TestCase("dnsrr", true)]
@@ -362,7 +362,7 @@ public sealed class NetworkEndpointTests
         var answer = await host.PostAsync("/services/create", $$"""
             {"Name":"web","Labels":{"swarmnet.balance":"source"},"TaskTemplate":{"ContainerSpec":{"Image":"a"} },"EndpointSpec":{"Mode":"{{mode}}"} }
             """);
-        Assert.That((string?)answer.Json["Warnings"]?[0], isTold ? Does.StartWith("without effect: swarmnet.balance=source") : Is.Null);
+        Assert.That((string?)answer.Json["Warnings"]?[0], isTold ? Does.StartWith("swarmnet.balance=source has no effect") : Is.Null);
     }
 
     [TestCase("connect")]

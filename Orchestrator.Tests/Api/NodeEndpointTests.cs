@@ -135,7 +135,7 @@ public sealed class NodeEndpointTests
             FakeGroup.Member("m3", isReachable: false));
         var answer = await ChangeRoleAsync("m2", "worker");
         Assert.That(answer.Status, Is.EqualTo(400));
-        Assert.That(answer.Message, Does.Contain("loss of quorum").And.Contain("1 of the 2 managers"));
+        Assert.That(answer.Message, Does.Contain("loss of quorum").And.Contain("1 of the 2 remaining managers"));
         Assert.That(host.State.Node(new NodeId("m2"))!.Spec.Role, Is.EqualTo(NodeRole.Manager));
         Assert.That((await ChangeRoleAsync("m2", "worker", "&force=1")).Status, Is.EqualTo(200));
     }
@@ -179,7 +179,7 @@ public sealed class NodeEndpointTests
         var row = host.State.Node(new NodeId("m2"))!; // its agent is away; its log still takes part
         await host.ApplyAsync(Change.Update(row with { Status = row.Status with { State = NodeState.Down } }));
         Assert.That((await host.SendAsync("DELETE", "/nodes/m2")).Message,
-            Does.Contain("2 managers are left then, 1 reachable: 2 are needed to decide anything"));
+            Does.Contain("2 managers would remain, 1 reachable: 2 are needed for a quorum"));
         Assert.That((await host.SendAsync("DELETE", "/nodes/m2?force=1")).Status, Is.EqualTo(200));
         Assert.That(host.State.Node(new NodeId("m2")), Is.Null);
     }
@@ -226,8 +226,8 @@ public sealed class NodeEndpointTests
         var node = host.State.Node(new NodeId(Worker))!;
         await host.ApplyAsync(Change.Update(node with { Status = node.Status with { State = NodeState.Down } }));
         var refused = await host.SendAsync("DELETE", "/nodes/worker1");
-        Assert.That((refused.Status, refused.Message), Is.EqualTo((400, $"node {Worker} may still run db.1, which is exclusive. "
-            + "Wait until the node has stopped it, or use --force when the host is surely off")));
+        Assert.That((refused.Status, refused.Message), Is.EqualTo((400, $"node {Worker} may still be running db.1, which is exclusive. "
+            + "Wait until the node has stopped the task, or use --force if you are sure that the host is powered off")));
         Assert.That((await host.SendAsync("DELETE", "/nodes/worker1?force=1")).Status, Is.EqualTo(200));
     }
 
@@ -247,7 +247,7 @@ public sealed class NodeEndpointTests
         var byName = await host.GetAsync("/nodes/worker1");
         Assert.That(byName.Status, Is.EqualTo(400));
         Assert.That(byName.Message, Is.EqualTo("node worker1 is ambiguous (2 matches found): "
-            + "workerid1 (worker1, ready), workerid2 (worker1, ready). Say which by its id"));
+            + "workerid1 (worker1, ready), workerid2 (worker1, ready). Specify one by its ID"));
         Assert.That((await host.GetAsync("/nodes/workerid2")).Status, Is.EqualTo(200));
         Assert.That((await host.GetAsync("/nodes/workerid")).Message, Does.Contain("(2 matches found)"));
     }
@@ -258,7 +258,7 @@ public sealed class NodeEndpointTests
         var old = ApiHost.SampleNode("oldid", "worker1") with { Status = new NodeStatus { State = NodeState.Down } };
         await host.ApplyAsync(Change.Create(old));
         Assert.That((await host.GetAsync("/nodes/worker1")).Message, Is.EqualTo("node worker1 is ambiguous (2 matches found): "
-            + "oldid (worker1, down), workerid1 (worker1, ready). Say which by its id; if oldid is left over from before this "
+            + "oldid (worker1, down), workerid1 (worker1, ready). Specify one by its ID; if oldid is left over from before this "
             + "host joined again: swarmnet node rm oldid"));
     }
 

@@ -56,7 +56,7 @@ public sealed class RecoveryEndpointTests
         Assert.That((await _host.PostAsync("/swarmnet/v1/backup", "{}")).Message, Does.StartWith("This node is not a swarm manager"));
         await _host.AsManagerAsync();
         var none = await _host.PostAsync("/swarmnet/v1/backup", "{}");
-        Assert.That((none.Status, none.Message), Is.EqualTo((400, "Passphrase: a backup is encrypted, and there is no passphrase")));
+        Assert.That((none.Status, none.Message), Is.EqualTo((400, "Passphrase: a passphrase is required, because backups are encrypted")));
         var weak = await _host.PostAsync("/swarmnet/v1/backup", """{"Passphrase":"1234567"}""");
         Assert.That((weak.Status, weak.Message.Split('.')[0]), Is.EqualTo((400, "Passphrase: shorter than 8 characters")));
         Assert.That((await _host.PostAsync("/swarmnet/v1/backup", $$"""{"Passphrase":"{{new string('x', 1025)}}"}""")).Status, Is.EqualTo(400));
@@ -85,7 +85,7 @@ public sealed class RecoveryEndpointTests
 
     [TestCase("", "4 bytes")]
     [TestCase("{", "4 bytes")]
-    [TestCase("{}", "no passphrase")]
+    [TestCase("{}", "a passphrase is required")]
     public async Task A_restore_that_makes_no_sense_is_refused(string json, string told)
     {
         using var response = await RestoreAsync(json, []);
@@ -107,8 +107,8 @@ public sealed class RecoveryEndpointTests
     public async Task A_new_cluster_by_force_is_for_managers_only()
     {
         var inactive = await _host.PostAsync("/swarm/init", """{"ForceNewCluster":true}""");
-        Assert.That((inactive.Status, inactive.Message), Is.EqualTo((503, "--force-new-cluster begins with a manager's state, and "
-            + "this host has none: it is in no cluster. Leave the flag out to make a new cluster, or restore a backup")));
+        Assert.That((inactive.Status, inactive.Message), Is.EqualTo((503, "--force-new-cluster requires a manager's state, and "
+            + "this host has none: it is not part of a cluster. Omit the flag to create a new cluster, or restore a backup")));
         await _host.AsManagerAsync();
         Assert.That((await _host.PostAsync("/swarm/init", """{"ForceNewCluster":true}""")).Status, Is.EqualTo(200));
         Assert.That(_host.Node.Init!.ForceNewCluster, Is.True);

@@ -68,7 +68,7 @@ public sealed class RevisionEndpointTests
         var web = host.State.ServiceNamed("web")!;
         Assert.That((web.Revision, web.TemplateRevision, web.UpdateStatus!.State), Is.EqualTo((4, 1, UpdateState.RollbackStarted)));
         var gone = await host.PostAsync($"{Web}/rollback?to=9&version={WebVersion}", "");
-        Assert.That((gone.Status, gone.Message), Is.EqualTo((404, "service web has no revision 9 any more: see swarmnet service history web")));
+        Assert.That((gone.Status, gone.Message), Is.EqualTo((404, "service web has no stored revision 9: see swarmnet service history web")));
         Assert.That((await host.PostAsync($"{Web}/rollback?to=x&version={WebVersion}", "")).Status, Is.EqualTo(400));
     }
 
@@ -77,7 +77,7 @@ public sealed class RevisionEndpointTests
     public async Task Somebody_decides_what_becomes_of_an_update(string verb, UpdateState then)
     {
         var none = await host.PostAsync($"{Web}/{verb}?version={WebVersion}", "");
-        Assert.That((none.Status, none.Message), Is.EqualTo((409, "no update of service web is under way or paused")));
+        Assert.That((none.Status, none.Message), Is.EqualTo((409, "no update of service web is in progress or paused")));
         await ChangeAsync(spec => Container(spec)["Image"] = "app:2");
         var web = host.State.ServiceNamed("web")!;
         await host.ApplyAsync(Change.Update(web with { UpdateStatus = web.UpdateStatus! with { State = UpdateState.Paused, Canary = 1 } }));

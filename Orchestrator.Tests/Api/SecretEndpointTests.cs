@@ -57,8 +57,8 @@ public sealed class SecretEndpointTests
     [TestCase(""" "Name":"a." """, 400, "invalid name")]
     [TestCase(""" "Name":"a","Data":"" """, 400, "secret data must be larger than 0 and less than 512000 bytes")]
     [TestCase(""" "Name":"a","Data":"no base64!" """, 400, "invalid JSON: Data has a value of the wrong type")]
-    [TestCase(""" "Name":"a","Driver":{"Name":"vault"} """, 501, "Driver: a secret whose data a plugin has ('vault')")]
-    [TestCase(""" "Name":"a","Templating":{"Name":"jinja"} """, 400, "Templating: unknown driver 'jinja', need golang")]
+    [TestCase(""" "Name":"a","Driver":{"Name":"vault"} """, 501, "Driver: a secret provided by a plugin ('vault')")]
+    [TestCase(""" "Name":"a","Templating":{"Name":"jinja"} """, 400, "Templating: unknown driver 'jinja', expected golang")]
     [TestCase(""" "Name":"Taken" """, 409, "secret Taken already exists")]
     [TestCase(""" "Name":"a","Labels":{"":"x"} """, 400, "Labels: a label has no name")]
     public async Task What_makes_no_sense_is_refused(string members, int status, string message)
@@ -146,14 +146,14 @@ public sealed class SecretEndpointTests
         Assert.That(answer.Message, Does.StartWith("secrets are not available yet: "));
     }
 
-    [TestCase("", "db", "x", "0", "malformed secret reference: need its id and its name")]
-    [TestCase("1", "", "x", "0", "malformed secret reference: need its id and its name")]
+    [TestCase("", "db", "x", "0", "malformed secret reference: both ID and name are required")]
+    [TestCase("1", "", "x", "0", "malformed secret reference: both ID and name are required")]
     [TestCase("1", "db", "", "0", "malformed secret reference, no target provided: db needs a File.Name")]
     [TestCase("1", "db", "x", "ann", "secret db: File.UID and File.GID must be numbers, not 'ann' and ''")]
     [TestCase("1", "db", "taken", "0", "secret references 'first' and 'db' have a conflicting target: 'taken'")]
-    [TestCase("1", "db", "/", "0", "secret db: File.Name '/' is a folder: name a file")]
-    [TestCase("1", "db", "a/..//taken", "0", "secret db: File.Name 'a/..//taken' would be the same file on the nodes as 'taken' of first: take another name")]
-    [TestCase("1", "db", "taken/a/b", "0", "secret db: File.Name 'taken/a/b' is within that of first, 'taken', which is a file")]
+    [TestCase("1", "db", "/", "0", "secret db: File.Name '/' is a directory: specify a file")]
+    [TestCase("1", "db", "a/..//taken", "0", "secret db: File.Name 'a/..//taken' would be the same file on the nodes as 'taken' of first: choose another name")]
+    [TestCase("1", "db", "taken/a/b", "0", "secret db: File.Name 'taken/a/b' is inside 'taken', which is the target file of first")]
     public void A_reference_that_makes_no_sense_is_refused(string id, string name, string target, string user, string message)
     {
         ImmutableArray<FileReference> references =

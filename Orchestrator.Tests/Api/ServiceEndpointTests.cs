@@ -114,11 +114,11 @@ public sealed class ServiceEndpointTests
         var ring = await PostUpdateAsync("cache", spec => spec["Labels"] = new JsonObject { ["swarmnet.volumes-from"] = "log" });
         Assert.That(ring.Status, Is.EqualTo(400));
         Assert.That(ring.Message, Is.EqualTo(
-            "service cache cannot share of log, which depends on it itself: cache → log → web → cache"));
+            "service cache cannot share resources with log, which depends on it itself: cache → log → web → cache"));
         Assert.That(host.State.Service(cache.Id)!.Revision, Is.EqualTo(1));
         var self = await host.PostAsync("/services/create",
             """{"Name":"a","Labels":{"swarmnet.network-from":"A"},"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""");
-        Assert.That(self.Message, Is.EqualTo("service a cannot share of itself"));
+        Assert.That(self.Message, Is.EqualTo("service a cannot share resources with itself"));
     }
 
     [Test]

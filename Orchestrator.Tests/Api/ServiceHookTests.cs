@@ -141,10 +141,10 @@ public sealed class ServiceHookTests
         var (_, path) = await CreateAsync();
         var refused = await CallAsync($"{path}?image={registry.Host}/other:2");
         Assert.That((refused.Status, refused.Message), Is.EqualTo((400,
-            $"image: '{registry.Host}/other:2' is not of {registry.Host}/app, and this hook takes no other repository")));
+            $"image: '{registry.Host}/other:2' is not in {registry.Host}/app, the only repository that this webhook accepts")));
         Assert.That((await CallAsync($"{path}?image={registry.Host}/app:2")).Status, Is.EqualTo(200));
         Assert.That((await CallAsync($"{path}?tag=2@x")).Status, Is.EqualTo(400));
-        Assert.That((await CallAsync($"{path}?tag=")).Message, Does.StartWith("tag is empty: is a variable not set?"));
+        Assert.That((await CallAsync($"{path}?tag=")).Message, Does.StartWith("tag is empty: is a variable unset?"));
         Assert.That((await CallAsync($"{path}?tag=2&image={registry.Host}/app:2")).Status, Is.EqualTo(400));
     }
 
@@ -155,7 +155,7 @@ public sealed class ServiceHookTests
         var (_, path) = await CreateAsync();
         var answer = await CallAsync($"{path}?tag=9");
         Assert.That((answer.Status, answer.Message), Is.EqualTo((502,
-            $"service web stays as it is: the registry {registry.Host} refuses: manifest unknown")));
+            $"service web was not updated: the registry {registry.Host} refused the request: manifest unknown")));
         Assert.That(host.State.Service(service.Id)!.Meta.Version, Is.EqualTo(service.Meta.Version));
     }
 

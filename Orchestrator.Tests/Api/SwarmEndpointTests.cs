@@ -116,9 +116,9 @@ public sealed class SwarmEndpointTests
 
     [TestCase(3, 1, "Removing this node leaves 1 managers out of 3. Without a Raft quorum")]
     [TestCase(2, 0, "Removing this node leaves 1 managers out of 2. Without a Raft quorum")]
-    [TestCase(3, 0, "participating as a manager. 2 managers are left then, 2 reachable: none may fail. Use `--force`")]
-    [TestCase(5, 0, "4 managers are left then, 4 reachable: 1 may fail. Use `--force`")]
-    [TestCase(5, 1, "4 managers are left then, 3 reachable: none may fail. Use `--force`")]
+    [TestCase(3, 0, "participating as a manager. 2 managers would remain, 2 reachable: none may fail. Use `--force`")]
+    [TestCase(5, 0, "4 managers would remain, 4 reachable: 1 may fail. Use `--force`")]
+    [TestCase(5, 1, "4 managers would remain, 3 reachable: none may fail. Use `--force`")]
     public async Task Leaving_says_what_it_costs_the_managers(int managers, int away, string told)
     {
         await host.AsManagerAsync();
@@ -151,11 +151,11 @@ public sealed class SwarmEndpointTests
     [TestCase("""{"Orchestration":{"TaskHistoryRetentionLimit":-1}}""", 400, "Orchestration.TaskHistoryRetentionLimit")]
     [TestCase("""{"Name":"other"}""", 400, "swarm spec must be named \"default\"")]
     [TestCase("""{"Labels":{"swarmnet.strategy":"best"}}""", 400, "label swarmnet.strategy: invalid value 'best'")]
-    [TestCase("""{"Labels":{"swarmnet.overcommit":"10"}}""", 400, "label swarmnet.overcommit: need a number from 0 to 9")]
-    [TestCase("""{"Labels":{"swarmnet.down-after":"soon"}}""", 400, "label swarmnet.down-after: 'soon' is not understood")]
-    [TestCase("""{"Labels":{"swarmnet.down-after":"9s"}}""", 400, "label swarmnet.down-after: 9s is too short, since nodes give a sign of life each 5s: need 10s or more")]
+    [TestCase("""{"Labels":{"swarmnet.overcommit":"10"}}""", 400, "label swarmnet.overcommit: must be a number from 0 to 9")]
+    [TestCase("""{"Labels":{"swarmnet.down-after":"soon"}}""", 400, "label swarmnet.down-after: 'soon' is not a valid duration")]
+    [TestCase("""{"Labels":{"swarmnet.down-after":"9s"}}""", 400, "label swarmnet.down-after: 9s is too short, since nodes send a heartbeat every 5s: use at least 10s")]
     [TestCase("""{"Labels":{"swarmnet.suspect-after":"5s"}}""", 400, "label swarmnet.suspect-after: 5s is too short")]
-    [TestCase("""{"Labels":{"swarmnet.suspect-after":"15s"}}""", 400, "label swarmnet.suspect-after: 15s is not before a node counts as down, which is after 15s")]
+    [TestCase("""{"Labels":{"swarmnet.suspect-after":"15s"}}""", 400, "label swarmnet.suspect-after: 15s must be shorter than the heartbeat timeout of 15s")]
     [TestCase("""{"Labels":{"swarmnet.reschedule-after":"later"}}""", 400, "label swarmnet.reschedule-after: invalid value 'later': expected never or a duration such as 10m")]
     [TestCase("""{"EncryptionConfig":{"AutoLockManagers":true}}""", 501, "EncryptionConfig.AutoLockManagers")]
     [TestCase("""{"CAConfig":{"ForceRotate":1}}""", 501, "CAConfig")]

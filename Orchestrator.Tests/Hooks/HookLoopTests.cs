@@ -96,7 +96,7 @@ public sealed class HookLoopTests
         await using var leader = Lead();
         await host.CreateServiceAsync("a");
         var waiting = await DeliveriesAsync("one that waits", "waiting");
-        Assert.That((string)waiting["Error"]!, Does.Contain("is a loopback address: only a hook made with --allow-local may go there"));
+        Assert.That((string)waiting["Error"]!, Does.Contain("is a loopback address: only a webhook created with --allow-local may connect to it"));
         Assert.That(receiver.Tries, Is.Zero);
     }
 
@@ -109,7 +109,7 @@ public sealed class HookLoopTests
         await host.CreateServiceAsync("a");
         var waiting = await DeliveriesAsync("one that waits", "waiting");
         Assert.That(((int)waiting["Status"]!, (string)waiting["Error"]!),
-            Is.EqualTo((307, "it sends elsewhere, and redirects are not followed")));
+            Is.EqualTo((307, "the receiver responded with a redirect, and redirects are not followed")));
         Assert.That(receiver.Tries, Is.EqualTo(1));
     }
 

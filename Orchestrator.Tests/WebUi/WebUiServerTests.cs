@@ -105,9 +105,9 @@ public sealed class WebUiServerTests
         Assert.That(await mistake.Content.ReadAsStringAsync(), Does.Contain("\"Error\":").And.Contain("\"ExitCode\":2"));
     }
 
-    [TestCase("""{"Arguments":["service","scale",null]}""", "Arguments: each has to be a text")]
-    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":"","./a":""}}""", "Files: './a' is no path")]
-    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":null}}""", "Files: 'a' is no path, has no content")]
+    [TestCase("""{"Arguments":["service","scale",null]}""", "Arguments: each argument must be a string")]
+    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":"","./a":""}}""", "Files: './a' is not a valid path")]
+    [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":null}}""", "Files: 'a' is not a valid path, has no content")]
     [TestCase("""{"Arguments":["stack","diff"],"Files":{"a":"%"}}""", "Files")]
     public async Task A_command_that_makes_no_sense_is_refused(string command, string why)
     {
@@ -209,13 +209,13 @@ public sealed class WebUiServerTests
     {
         var response = await RunAsync(line);
         Assert.That(response.Status, Is.EqualTo(400), response.Body);
-        Assert.That(response.Message, Is.EqualTo("Arguments: the page does not run this command"));
+        Assert.That(response.Message, Is.EqualTo("Arguments: this command is not available in the web UI"));
     }
 
     [TestCase("secret create copy DIR/private", "is missing")]
-    [TestCase("stack config -c DIR/private", "there is no file")]
+    [TestCase("stack config -c DIR/private", "private does not exist")]
     [TestCase("restore DIR/private", "no such file")]
-    [TestCase("backup --force DIR/private", "no file may be written")]
+    [TestCase("backup --force DIR/private", "this command is not allowed to write files")]
     [TestCase("-H unix://DIR/api.sock join-token manager", "--host is not available")]
     [TestCase("daemon --help", "unknown command")]
     public async Task A_command_has_no_access_to_the_host(string line, string error)

@@ -51,8 +51,8 @@ public sealed class DiagnosisTests
     [TestCase(5, 4, true, Severity.Warn, "5 managers, 4 reachable: 1 may fail")]
     [TestCase(3, 2, true, Severity.Warn, "3 managers, 2 reachable: none may fail")]
     [TestCase(1, 1, true, Severity.Warn, "1 manager, 1 reachable: none may fail")]
-    [TestCase(3, 3, false, Severity.Error, "3 managers, 3 reachable: none of them leads")]
-    [TestCase(3, 1, false, Severity.Error, "3 managers, 1 reachable: 2 are needed")]
+    [TestCase(3, 3, false, Severity.Error, "3 managers, 3 reachable: there is no leader")]
+    [TestCase(3, 1, false, Severity.Error, "3 managers, 1 reachable: 2 are needed for a quorum")]
     public void The_margin_of_the_quorum_is_told(int voters, int reachable, bool leads, Severity severity, string what)
     {
         var group = Healthy.Group! with { Voters = voters, Reachable = reachable, HasLeader = leads };
@@ -64,9 +64,9 @@ public sealed class DiagnosisTests
     public void A_link_that_is_cut_in_one_direction_is_told_from_one_that_is_cut()
     {
         var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Answer = new PeerAnswer(false, default, default) });
-        Assert.That(Of(oneWay, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is reached, but does not reach this one"));
+        Assert.That(Of(oneWay, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is reachable, but cannot reach this manager"));
         var cut = WithPeer(Peer("10.0.0.2:2377") with { IsReachable = false, Problem = "connection refused", Answer = null });
-        Assert.That(Of(cut, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is not reached from here: connection refused"));
+        Assert.That(Of(cut, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is unreachable from this host: connection refused"));
         Assert.That((Of(oneWay, "link").Severity, Of(cut, "link").Severity), Is.EqualTo((Severity.Error, Severity.Error)));
     }
 
@@ -91,7 +91,7 @@ public sealed class DiagnosisTests
     public void A_disk_that_refuses_is_an_error_with_its_reason()
     {
         var finding = Of(Healthy with { Disk = Healthy.Disk with { Flush = null, Error = "fsync failed: EIO" } }, "flush");
-        Assert.That((finding.Severity, finding.What), Is.EqualTo((Severity.Error, "/data keeps nothing: fsync failed: EIO")));
+        Assert.That((finding.Severity, finding.What), Is.EqualTo((Severity.Error, "cannot write durably to /data: fsync failed: EIO")));
     }
 
     [TestCase(50 * GiB, 100 * GiB, Severity.Ok)]

@@ -11,9 +11,9 @@ public sealed class HeartbeatDiagnosisTests
     {
         var finding = HeartbeatDiagnosis.Of(Cluster(new ClusterSpec())).Single();
         Assert.That(finding.Severity, Is.EqualTo(Severity.Warn));
-        Assert.That(finding.What, Does.StartWith("a lost host is noticed after 15 s"));
+        Assert.That(finding.What, Does.StartWith("a failed node is detected after 15 s"));
         Assert.That(finding.Fix, Is.EqualTo(
-            "swarmnet update --dispatcher-heartbeat 1s, or to keep it as it is: swarmnet update --down-after 15s"));
+            "swarmnet update --dispatcher-heartbeat 1s, or to keep the current timeout: swarmnet update --down-after 15s"));
     }
 
     [Test]

@@ -18,10 +18,10 @@ public sealed class NetworkDiagnosisTests
         Assert.That(Told(), Is.Empty);
     }
 
-    [TestCase(1, Severity.Ok, "networks have 1 of the 16 subnets of 10.0.0.0/20")]
-    [TestCase(14, Severity.Ok, "networks have 14 of the 16 subnets of 10.0.0.0/20")]
-    [TestCase(15, Severity.Warn, "networks have 15 of the 16 subnets of 10.0.0.0/20")]
-    [TestCase(16, Severity.Error, "networks have 16 of the 16 subnets of 10.0.0.0/20")]
+    [TestCase(1, Severity.Ok, "networks use 1 of the 16 subnets of 10.0.0.0/20")]
+    [TestCase(14, Severity.Ok, "networks use 14 of the 16 subnets of 10.0.0.0/20")]
+    [TestCase(15, Severity.Warn, "networks use 15 of the 16 subnets of 10.0.0.0/20")]
+    [TestCase(16, Severity.Error, "networks use 16 of the 16 subnets of 10.0.0.0/20")]
     public void Address_pools_that_run_out_are_told(int networks, Severity severity, string what)
     {
         Start("10.0.0.0/20");
@@ -42,7 +42,7 @@ public sealed class NetworkDiagnosisTests
         }))]);
         var told = Told().Skip(1).ToArray();
         Assert.That(told, Is.EqualTo(severity is { } severe
-            ? [(severe, $"services and tasks have {used} of the 253 addresses of network web")]
+            ? [(severe, $"services and tasks use {used} of the 253 addresses of network web")]
             : Array.Empty<(Severity, string)>()));
     }
 
@@ -61,11 +61,11 @@ public sealed class NetworkDiagnosisTests
             Node("good", new NodeNetworking { PublicKey = "key" }));
         Assert.That(Told().Skip(1), Is.EqualTo(new[]
         {
-            (Severity.Error, "node broken can carry no networks: nft is missing: apt-get install nftables"),
-            (Severity.Warn, "a version of swarmnet that knows no networks runs on node old"),
+            (Severity.Error, "networking is unavailable on node broken: nft is missing: apt-get install nftables"),
+            (Severity.Warn, "a version of swarmnet without network support runs on node old"),
             (Severity.Error, "broken, old, open cannot encrypt, and network safe must be encrypted"),
         }));
-        Assert.That(NetworkDiagnosis.Of(store.Current, new NodeId("broken")).Select(finding => finding.What), Has.None.StartsWith("node broken"),
+        Assert.That(NetworkDiagnosis.Of(store.Current, new NodeId("broken")).Select(finding => finding.What), Has.None.StartsWith("networking is unavailable on node broken"),
             "it says so itself");
     }
 
@@ -78,7 +78,7 @@ public sealed class NetworkDiagnosisTests
             Node("busy", new NodeNetworking { TakenPorts = ["tcp/80 nginx (812)", "udp/53 dnsmasq (77)"] }));
         Assert.That(Told().Skip(1), Is.EqualTo(new[]
         {
-            (Severity.Warn, "published ports that lead to no task on node busy: tcp/80 nginx (812), udp/53 dnsmasq (77)"),
+            (Severity.Warn, "published ports that are not forwarded to tasks on node busy: tcp/80 nginx (812), udp/53 dnsmasq (77)"),
         }));
     }
 
