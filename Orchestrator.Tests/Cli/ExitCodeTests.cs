@@ -17,7 +17,7 @@ public sealed class ExitCodeTests
     [TestCase(403, "no", 5, "no")]
     [TestCase(403, "host is a pre-defined network and cannot be removed", 1, "pre-defined")]
     [TestCase(503, "This node is not a swarm manager. Use \\\"swarmnet init\\\"", 5, "Start a cluster with")]
-    [TestCase(503, "This node is not a swarm manager. Worker nodes can't be used", 5, "Run it on a manager")]
+    [TestCase(503, "This node is not a swarm manager. Worker nodes can't be used", 5, "Run the command on a manager")]
     [TestCase(503, "This node is already part of a swarm. Use x", 4, "swarmnet leave")]
     [TestCase(503, "You are attempting to leave the swarm. Use `--force`", 4, "swarmnet leave --force")]
     [TestCase(503, "You are attempting to leave the swarm as a manager. Use `--force`", 4, "swarmnet node demote self")]
@@ -61,20 +61,20 @@ public sealed class ExitCodeTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /nodes", "<html>");
         var outcome = await CliRun.RunAsync(daemon, "node", "ls");
-        Assert.That(outcome.Error, Does.Contain("makes no sense"));
+        Assert.That(outcome.Error, Does.Contain("cannot parse the daemon's response"));
         Assert.That(outcome.ExitCode, Is.EqualTo(1));
     }
 
     [TestCase("servce ls", "Did you mean service?")]
     [TestCase("swarm inti", "Did you mean init?")]
     [TestCase("network create", "takes exactly 1 argument")]
-    [TestCase("network create --gateway 10.1.0.1 a", "it needs the --subnet that it is in")]
-    [TestCase("network create --subnet 10.1.0.0/24 --ip-range 10.2.0.0/25 a", "no --subnet has this address")]
-    [TestCase("network create --subnet 10.1.0.0/24 --gateway 10.1.0.1 --gateway 10.1.0.2 a", "has one already")]
+    [TestCase("network create --gateway 10.1.0.1 a", "requires a --subnet that contains it")]
+    [TestCase("network create --subnet 10.1.0.0/24 --ip-range 10.2.0.0/25 a", "no --subnet contains this address")]
+    [TestCase("network create --subnet 10.1.0.0/24 --gateway 10.1.0.1 --gateway 10.1.0.2 a", "--gateway was already given for the subnet")]
     [TestCase("network create --subnet 10.1.0.0/24 --aux-address 10.1.0.9 a", "write it like nas=10.1.0.5")]
     [TestCase("service create --network alias=web img", "the name is missing")]
-    [TestCase("service create --network name=a,ip=10.1.0.5 img", "the tasks of a service get theirs from the managers")]
-    [TestCase("service create --network name=a,colour=red img", "known are name, alias, driver-opt")]
+    [TestCase("service create --network name=a,ip=10.1.0.5 img", "the managers assign it for the tasks of a service")]
+    [TestCase("service create --network name=a,colour=red img", "valid keys are name, alias, driver-opt")]
     [TestCase("service create --balance leastconn img", "use one of roundrobin, source")]
     [TestCase("service crate x", "Did you mean create?")]
     [TestCase("service ls --fromat json", "Did you mean --format?")]
@@ -86,7 +86,7 @@ public sealed class ExitCodeTests
     [TestCase("join 1.2.3.4:2377", "the join token is missing")]
     [TestCase("node update --availability drian n", "Did you mean drain?")]
     [TestCase("service ls --filter name", "not key=value")]
-    [TestCase("service logs --tail few web", "whole number")]
+    [TestCase("service logs --tail few web", "not a non-negative integer")]
     [TestCase("service ls --format", "needs a value")]
     [TestCase("--hots x", "unknown flag: --hots")]
     [TestCase("completion tcsh", "Use bash, zsh or fish")]
@@ -146,7 +146,7 @@ public sealed class ExitCodeTests
             .On("GET /tasks", """[{"ID":"t","Slot":1,"DesiredState":"running","Status":{"State":"pending","Err":"no suitable node"}}]""")
             .On("GET /nodes", "[]");
         var outcome = await CliRun.RunAsync(daemon, "service", "create", "--quiet", "--timeout", "3s", "x");
-        Assert.That(outcome.Error, Does.Contain("service web has not converged within 3s: 0 of 1 tasks are there").And.Contains("no suitable node"));
+        Assert.That(outcome.Error, Does.Contain("service web has not converged within 3s: 0 of 1 tasks converged").And.Contains("no suitable node"));
         Assert.That(outcome.ExitCode, Is.EqualTo(6));
     }
 
@@ -175,7 +175,7 @@ public sealed class ExitCodeTests
         };
         var outcome = await CliRun.RunAsync(
             environment => environment, ["-H", daemon.Address, "service", "create", "x"], [], interrupt.Token);
-        Assert.That(outcome.Error, Does.Contain("The service goes on in the background").And.Contains("swarmnet service ps web"));
+        Assert.That(outcome.Error, Does.Contain("The operation continues in the background").And.Contains("swarmnet service ps web"));
         Assert.That(outcome.ExitCode, Is.EqualTo(130));
     }
 

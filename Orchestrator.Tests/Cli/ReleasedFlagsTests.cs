@@ -1,4 +1,6 @@
 using System.Text.RegularExpressions;
+using Orchestrator.Cli;
+using Orchestrator.Cli.Commands;
 using Orchestrator.Hosting;
 using Orchestrator.Tests.Integration;
 
@@ -13,15 +15,22 @@ public sealed class ReleasedFlagsTests
         var missing = new List<string>();
         foreach (var command in lines.GroupBy(line => line.Split("--")[0].Trim(), line => line.Split(' ')[^1]))
         {
-            var help = await CliRun.RunAsync(
-                context => context, [.. command.Key.Split(' ', StringSplitOptions.RemoveEmptyEntries), "--help"],
-                [DaemonCommand.Create(), SampleCommand.Create()], CancellationToken.None);
+            var words = command.Key.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            var help = await RunAsync([.. words, "--help"]);
             if (help.ExitCode != 0 || !Regex.IsMatch(help.Out, $"swarmnet {Regex.Replace(command.Key, "^swarm ", "(swarm )?")}"))
                 missing.Add(command.Key);
-            missing.AddRange(command
-                .Where(flag => flag[0] == '-' && !Regex.IsMatch(help.Out, $@"(?m)^\s+(-[\w-]+, )*{flag}(?![\w-])"))
-                .Select(flag => $"{command.Key} {flag}"));
+            var options = CommandFinder.Find(Catalog.Root, words).Entry.Build?.Invoke().Options;
+            foreach (var flag in command.Where(word => word[0] == '-'))
+            {
+                var documented = options?.FirstOrDefault(option => option.Aliases.Contains(flag))?.Name ?? flag;
+                var isAccepted = documented == flag || await RunAsync([.. words, "--help", $"{flag}=true"]) == help;
+                if (!isAccepted || !Regex.IsMatch(help.Out, $@"(?m)^\s+(-[\w-]+, )*{documented}(?![\w-])"))
+                    missing.Add($"{command.Key} {flag}");
+            }
         }
         Assert.That(missing, Is.Empty);
     }
+
+    private static Task<CliOutcome> RunAsync(string[] args) =>
+        CliRun.RunAsync(context => context, args, [DaemonCommand.Create(), SampleCommand.Create()], CancellationToken.None);
 }

@@ -99,18 +99,18 @@ public sealed class DaemonOptionsTests
     [TestCase("generic-resources", "tty=/etc/passwd", "expected KIND=NUMBER, KIND=NAME or KIND=DEVICE")]
     [TestCase("runtime", "podman", "--runtime: 'podman': expected one of auto, docker, process")]
     [TestCase("runtime", "1", "expected one of")]
-    [TestCase("hosts", "tcp://0.0.0.0:2375", "only loopback addresses are served")]
+    [TestCase("hosts", "tcp://0.0.0.0:2375", "only loopback addresses are allowed")]
     [TestCase("insecure-registries", "http://registry.local:5000", "expected HOST, HOST:PORT or a network like 10.0.0.0/8")]
     [TestCase("hosts", "127.0.0.1:2375", "expected tcp://ADDRESS:PORT")]
     [TestCase("listen-addr", "nonsense", "expected an IP address, or IP:PORT")]
     [TestCase("docker-host", "tcp://10.0.0.1:2375", "the engine must run on this host")]
     [TestCase("engine-labels", "novalue", "expected NAME=VALUE")]
-    [TestCase("engine-labels", "a\u001b=b", "a label holds no control characters")]
-    [TestCase("hostname", "a b", "a hostname has")]
+    [TestCase("engine-labels", "a\u001b=b", "a label must not contain control characters")]
+    [TestCase("hostname", "a b", "a hostname must consist of")]
     [TestCase("raft-heartbeat", "100", "lacks a unit")]
-    [TestCase("raft-heartbeat", "120ms", "give a multiple of the tick, which is 50 ms")]
+    [TestCase("raft-heartbeat", "120ms", "must be a multiple of the tick (50 ms)")]
     [TestCase("raft-election", "400ms", "at least five heartbeats (500 ms)")]
-    [TestCase("raft-election", "20s", "give at least three election timeouts")]
+    [TestCase("raft-election", "20s", "must be at least three election timeouts")]
     [TestCase("raft-snapshot-entries", "99", "--raft-snapshot-entries: '99': expected a whole number from 100 to 1000000")]
     [TestCase("raft-snapshot-entries", "1000001", "expected a whole number")]
     [TestCase("raft-snapshot-entries", "1e3", "expected a whole number")]
@@ -162,9 +162,9 @@ public sealed class DaemonOptionsTests
     public void A_file_in_another_encoding_is_refused_with_line_and_cause()
     {
         Assert.That(() => ReadBytes(Encoding.Latin1.GetBytes("{\n \"engine-labels\": [\"note=Café\"] }")),
-            Throws.TypeOf<OptionException>().With.Message.Match(@"swarmnet\.json, line 2: byte 0xE9 is no UTF-8.*save the file as UTF-8"));
+            Throws.TypeOf<OptionException>().With.Message.Match(@"swarmnet\.json, line 2: byte 0xE9 is not valid UTF-8.*save the file as UTF-8"));
         Assert.That(() => ReadBytes(Encoding.Unicode.GetBytes("{ }")),
-            Throws.TypeOf<OptionException>().With.Message.Contains("line 1: there is a zero byte, as in UTF-16"));
+            Throws.TypeOf<OptionException>().With.Message.Contains("line 1: found a NUL byte (the encoding may be UTF-16"));
         Assert.That(() => ReadBytes("""{ "hostname": "\ud800" }"""u8.ToArray()),
             Throws.TypeOf<OptionException>().With.Message.Contains("is not valid JSON"));
     }

@@ -21,8 +21,8 @@ public sealed class ClusterUpdateTests
 
     [TestCase("", "nothing to change")]
     [TestCase("--strategy best", "best")]
-    [TestCase("--overcommit 10", "need a number from 0 to 9")]
-    [TestCase("--down-after soon", "bad --down-after: \"soon\" is not a duration")]
+    [TestCase("--overcommit 10", "expected a number from 0 to 9")]
+    [TestCase("--down-after soon", "invalid --down-after: \"soon\" is not a duration")]
     public async Task What_makes_no_sense_is_refused_and_nothing_is_sent(string line, string message)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarm", Swarm);

@@ -40,7 +40,7 @@ public sealed class EventsTests
         Assert.That(daemon.Seen.Select(seen => seen.Query),
             Is.EqualTo(new[] { "?after=5-0&tasks=1", "?after=7-1&tasks=1", "?after=7-1&tasks=1", "?after=9-0&tasks=1" }));
         Assert.That(outcome.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries), Has.Length.EqualTo(2));
-        Assert.That(outcome.Error, Does.Contain("is lost; it is tried again"));
+        Assert.That(outcome.Error, Does.Contain($"Lost the connection to {daemon.Address}; reconnecting."));
     }
 
     [Test]

@@ -27,10 +27,10 @@ public sealed class ExplainTests
             $$"""{"ServiceID":"s","Name":"db","Waiting":2,"WaitingSince":"{{Start.AddHours(-5):O}}","Err":"waits for web.1 to stop","Next":{{Refused}} }""");
         var outcome = await CliRun.RunAsync(daemon, "explain", "service", "db");
         Assert.That(outcome, Is.EqualTo(new CliOutcome(0, """
-            Service db: 2 tasks wait for a node for 5 hours; the next: none of 7 nodes fits
-            When it was tried last: waits for web.1 to stop
+            Service db: 2 tasks pending for 5 hours; next task: none of 7 nodes fits
+            Last scheduling attempt: waits for web.1 to stop
 
-            scheduling constraints not satisfied on 7 nodes; tried again when a node is labelled or described otherwise
+            scheduling constraints not satisfied on 7 nodes; retried when a node is labelled or described otherwise
             NODE      WHY                                        WHAT WOULD HELP
             host1     asked node.labels.disk==ssd, it has hdd    swarmnet node update --label-add disk=ssd host1
             h2        asked node.labels.disk==ssd, it has none   swarmnet node update --label-add disk=ssd h2
@@ -49,9 +49,9 @@ public sealed class ExplainTests
             .On("GET /swarmnet/v1/explain/services/web", $$"""{"ServiceID":"s","Name":"web","Next":{{Fits}} }""");
         var outcome = await CliRun.RunAsync(daemon, "explain", "service", "web");
         Assert.That(outcome, Is.EqualTo(new CliOutcome(0, """
-            Service web: no task waits; one more: would go to host1
+            Service web: no pending tasks; an additional task: would go to host1
 
-            2 of 3 nodes fit, best first; strategy spread, what weighs most first
+            2 of 3 nodes fit, best first; strategy spread, criteria in order of priority
             NODE      TASKS IN node.labels.zone   TASKS OF SERVICE   RESERVED   TASKS
             host1     0                           0                  12.5 %     3
             host2     1                           1                  50 %       1
@@ -72,13 +72,13 @@ public sealed class ExplainTests
             $$"""{"ServiceID":"s","Name":"web","Next":{"Nodes":0,"Refusals":[],"Best":[]},"Failing":{{failing}},"FailingTasks":3}""");
         Assert.That((await CliRun.RunAsync(daemon, "explain", "service", "web")).Out, Is.EqualTo("""
             web.2 failed 4 times in a row, last 3 hours ago on host1: task: non-zero exit (3)
-              Tried again in 5 hours
-              What it wrote: swarmnet service logs t7
+              Next attempt in 5 hours
+              See the logs: swarmnet service logs t7
             web.1 failed 4 hours ago on host2: no such image
-              No other follows, as its restart policy has it. To start it again: swarmnet service update --force web
-              What it wrote: swarmnet service logs t8
+              The restart policy allows no further restart. To start the task again: swarmnet service update --force web
+              See the logs: swarmnet service logs t8
             and 1 more
-            Service web: no task waits; one more: the cluster has no nodes
+            Service web: no pending tasks; an additional task: the cluster has no nodes
 
             """));
     }
@@ -106,13 +106,13 @@ public sealed class ExplainTests
                 """);
         var placed = await CliRun.RunAsync(daemon, "explain", "task", "t1");
         Assert.That(placed, Is.EqualTo(new CliOutcome(0, """
-            Task web.1 (t1): running on host1, 3 hours ago; wanted: running
-            host1 would not take it again: its availability is drain; swarmnet node update --availability active host1
+            Task web.1 (t1): running on host1, 3 hours ago; desired state: running
+            host1 is no longer suitable for the task: its availability is drain; swarmnet node update --availability active host1
 
             """, "")));
         var waiting = await CliRun.RunAsync(daemon, "explain", "task", "t2");
         Assert.That(waiting.Out, Is.EqualTo("""
-            Task web.2 (t2): pending, 3 hours ago; wanted: running
+            Task web.2 (t2): pending, 3 hours ago; desired state: running
             no suitable node (…)
             Now: the cluster has no nodes
 
@@ -159,13 +159,13 @@ public sealed class ExplainTests
                 """);
         Assert.That((await CliRun.RunAsync(daemon, "explain", "service", "web")).Out, Does.EndWith("""
 
-            its published ports do not lead to it everywhere
+            the service's published ports are unreachable on some nodes
             NODE      WHY
             host1     tcp/80 nginx (812)
 
             """));
         Assert.That((await CliRun.RunAsync(daemon, "explain", "node", "host1")).Out, Does.Contain(
-            "\nNetworks: carried, encrypted\nPublished ports that lead to no task: tcp/80 nginx (812)\n"));
+            "\nNetworks: available, with encryption\nPublished ports that are not forwarded to any task: tcp/80 nginx (812)\n"));
         Assert.That((await CliRun.RunAsync(daemon, "explain", "node", "host2")).Out, Does.Contain(
             "\nNetworks: it cannot carry networks: they need nft\n"));
     }
@@ -181,13 +181,13 @@ public sealed class ExplainTests
         var outcome = await CliRun.RunAsync(daemon, "service", "create", "--dry-run", "--replicas", "3", "nginx");
         Assert.That((outcome.ExitCode, outcome.Error), Is.EqualTo((exitCode, "Warning: careful\n")));
         Assert.That(outcome.Out, Does.StartWith($"""
-            Nothing is created. {placed} of 3 tasks fit now
+            Nothing was created. {placed} of 3 tasks can be scheduled now
 
             NODE      NEW TASKS
             host1     {placed}
 
             """));
-        Assert.That(outcome.Out, (placed < 3 ? Does.Contain("The next, after these: none of 7 nodes fits\nOne would push out, on h2: low.1, low.2\n") : Does.Not.Contain("after these")));
+        Assert.That(outcome.Out, (placed < 3 ? Does.Contain("Next task after these: none of 7 nodes fits\nA task on h2 would preempt: low.1, low.2\n") : Does.Not.Contain("after these")));
         Assert.That(daemon.Seen.Select(seen => $"{seen.Method} {seen.Path}"), Is.EqualTo(new[]
         {
             "GET /distribution/nginx/json", "POST /swarmnet/v1/explain/services",

@@ -56,14 +56,14 @@ public sealed class FileFlagTests
 
     [TestCase("target=x", "source is missing")]
     [TestCase("source=db,mode=9", "mode=9 is not an octal file mode")]
-    [TestCase("source=db,colour=red", "unknown key \"colour\": known are source, target, uid, gid, mode, follow")]
+    [TestCase("source=db,colour=red", "unknown key \"colour\": valid keys are source, target, uid, gid, mode, follow")]
     [TestCase("source=db,follow=maybe", "follow=maybe: use true or false")]
     public async Task A_misspelt_one_is_told_before_anything_is_sent(string text, string problem)
     {
         await using var daemon = await DaemonAsync();
         var outcome = await CliRun.RunAsync(daemon, "service", "create", "--secret", text, "img:1");
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
-        Assert.That(outcome.Error, Does.StartWith($"Error: bad --secret: {problem}"));
+        Assert.That(outcome.Error, Does.StartWith($"Error: invalid --secret: {problem}"));
         Assert.That(daemon.Seen, Is.Empty);
     }
 
@@ -72,7 +72,7 @@ public sealed class FileFlagTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services/web", Before);
         var outcome = await CliRun.RunAsync(daemon, "service", "inspect", "--pretty", "web");
-        Assert.That(outcome.Out, Does.Match(@"Secret: +db -> /run/secrets/db \(stays with its version\)\n Secret: +key -> /run/secrets/key\n"));
+        Assert.That(outcome.Out, Does.Match(@"Secret: +db -> /run/secrets/db \(pinned to its version\)\n Secret: +key -> /run/secrets/key\n"));
     }
 
     private static async Task<FakeDaemon> DaemonAsync() => (await FakeDaemon.StartAsync())

@@ -23,7 +23,7 @@ public sealed class FileVersionCommandTests
         var versions = $"GET {route[5..route.LastIndexOf('/')]}/versions";
         await using var daemon = (await FakeDaemon.StartAsync()).On(versions, Before).On(versions, After).On(route, """{"ID":"s3"}""", 201);
         var outcome = await RunAsync(daemon, command);
-        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, "db: version 3, on its way to api, web\n", "")));
+        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, "db: version 3, rolling out to api, web\n", "")));
         var request = daemon.Seen.Single(seen => seen.Method == "POST");
         Assert.That(request.Query, Is.EqualTo(query));
         if (command.Contains("update", StringComparison.Ordinal))
@@ -36,7 +36,7 @@ public sealed class FileVersionCommandTests
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /configs/db/versions", Before).On("POST /configs/db/versions", """{"ID":"s2"}""");
         var outcome = await RunAsync(daemon, "config update -l a=b --template-driver golang db -");
-        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, "db: version 2 has this data\n", "")));
+        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, "db: version 2 already has this data\n", "")));
         var body = JsonNode.Parse(daemon.Seen.Last().Body)!;
         Assert.That((body["Labels"]!.ToJsonString(), (string)body["Templating"]!["Name"]!), Is.EqualTo(("""{"a":"b"}""", "golang")));
     }
@@ -47,7 +47,7 @@ public sealed class FileVersionCommandTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /secrets/db/versions", Before);
         Assert.That((await RunAsync(daemon, command)).Out, Is.EqualTo(
-            "Nothing is changed. Other data would be version 3. Services that would get it: api, web\n"));
+            "Nothing was changed. New data would become version 3. Services that would be updated: api, web\n"));
         Assert.That(daemon.Seen, Has.Count.EqualTo(1));
     }
 

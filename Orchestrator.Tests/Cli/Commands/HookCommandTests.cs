@@ -50,12 +50,12 @@ public sealed class HookCommandTests
         Assert.That(daemon.Seen.Single().Query, Is.EqualTo(query));
     }
 
-    [TestCase("hook create alarm", "--url is missing")]
-    [TestCase("hook redeliver alarm", "which events are to be sent?")]
-    [TestCase("hook redeliver --from 41-0 alarm 41-0", "which events are to be sent?")]
-    [TestCase("service hook", "one service is needed")]
-    [TestCase("service hook --rm", "which hooks?")]
-    [TestCase("service hook --ls --rm web", "exclude each other")]
+    [TestCase("hook create alarm", "--url is required")]
+    [TestCase("hook redeliver alarm", "specify either CURSOR or --from")]
+    [TestCase("hook redeliver --from 41-0 alarm 41-0", "specify either CURSOR or --from")]
+    [TestCase("service hook", "specify exactly one service")]
+    [TestCase("service hook --rm", "--rm requires a webhook id")]
+    [TestCase("service hook --ls --rm web", "cannot be used together")]
     public async Task Half_a_command_line_is_refused_before_anything_is_sent(string line, string why)
     {
         var outcome = await CliRun.RunAsync(["-H", "unix:///nonexistent.sock", .. line.Split(' ')]);
@@ -63,7 +63,7 @@ public sealed class HookCommandTests
     }
 
     [TestCase("""{"ID":"h1","ServiceName":"web","Path":"/hooks/abc","Address":"http://10.0.0.1:9324"}""",
-        "http://10.0.0.1:9324/hooks/abc\n", "not shown again")]
+        "http://10.0.0.1:9324/hooks/abc\n", "shown only once")]
     [TestCase("""{"ID":"h1","ServiceName":"web","Path":"/hooks/abc"}""", "/hooks/abc\n", "--hook-addr")]
     public async Task The_address_of_a_services_hook_is_printed_alone(string answer, string printed, string said)
     {

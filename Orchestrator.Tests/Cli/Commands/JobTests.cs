@@ -27,7 +27,7 @@ public sealed class JobTests
             .On("GET /services/web", """{"ID":"s1","Version":{"Index":1},"Spec":{"Name":"web","Mode":{"Replicated":{"Replicas":1}}}}""");
         var run = await CliRun.RunAsync(daemon, "service", verb, "web");
         Assert.That(run.ExitCode, Is.EqualTo(1));
-        Assert.That(run.Error, Does.Contain("service web is no job"));
+        Assert.That(run.Error, Does.Contain("service web is not a job"));
     }
 
     [TestCase("--schedule", "* * * * *", """ "swarmnet.schedule":"* * * * *" """)]

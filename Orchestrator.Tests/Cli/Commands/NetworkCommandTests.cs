@@ -62,8 +62,8 @@ public sealed class NetworkCommandTests
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /networks/my_net", MyNet);
         var outcome = await CliRun.RunAsync(daemon, "network", "inspect", "--pretty", "my_net");
         Assert.That(daemon.Seen.Single().Query, Is.EqualTo("?verbose=true"));
-        foreach (var line in (string[])["Subnet: +10.0.1.0/24", "Kept free: +10.0.1.9 .nas.", "Nodes: +host1 .192.168.1.1.", "Service: +web",
-            "Virtual address: +10.0.1.2", "Task: +10.0.1.3 web.1.x on 192.168.1.1"])
+        foreach (var line in (string[])["Subnet: +10.0.1.0/24", "Reserved addresses: +10.0.1.9 .nas.", "Nodes: +host1 .192.168.1.1.", "Service: +web",
+            "Virtual IP: +10.0.1.2", "Task: +10.0.1.3 web.1.x on 192.168.1.1"])
             Assert.That(outcome.Out, Does.Match(line));
         outcome = await CliRun.RunAsync(daemon, "network", "inspect", "--format", "{{(index .IPAM.Config 0).Gateway}}", "my_net");
         Assert.That(outcome.Out, Is.EqualTo("10.0.1.1\n"));

@@ -22,9 +22,9 @@ public sealed class RebalanceTests
 
             """));
         Assert.That(run.Error, Is.EqualTo("""
-            db is left alone: it is being updated
-            Under way since before: 2 tasks; they count against --max-moves.
-            1 task to be moved. Follow it with: swarmnet service ps web
+            db is skipped: it is being updated
+            Already moving: 2 tasks, counted against --max-moves.
+            1 task will be moved. Check progress: swarmnet service ps web
 
             """));
     }
@@ -43,7 +43,7 @@ public sealed class RebalanceTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On(Path, """{"Moves":[],"LeftAlone":[],"UnderWay":0}""");
         var run = await CliRun.RunAsync(daemon, "rebalance");
-        Assert.That((run.ExitCode, run.Out, run.Error), Is.EqualTo((0, "", "Nothing is to be moved.\n")));
+        Assert.That((run.ExitCode, run.Out, run.Error), Is.EqualTo((0, "", "No tasks to move.\n")));
         var json = await CliRun.RunAsync(daemon, "rebalance", "--format", "json");
         Assert.That(json.Out, Does.Contain("\"UnderWay\": 0"));
     }

@@ -28,7 +28,7 @@ public sealed class RecoveryTests
         Assert.That(made.Error, Does.Not.Contain("may be missing"));
         var stale = await RunAsync(daemon, "correct horse", "backup", "--force", "--stale", path);
         Assert.That(stale.ExitCode, Is.Zero);
-        Assert.That(stale.Error, Does.EndWith("It is what this manager knew; the newest changes may be missing.\n"));
+        Assert.That(stale.Error, Does.EndWith("The backup holds this manager's local state; the latest changes may be missing.\n"));
         Assert.That(daemon.Seen.Last().Query, Is.EqualTo("?consistency=stale"));
     }
 
@@ -42,9 +42,9 @@ public sealed class RecoveryTests
         Assert.That(directory.GetFiles(), Is.Empty);
     }
 
-    [TestCase(null, null, "there is no passphrase")]
+    [TestCase(null, null, "a passphrase is required")]
     [TestCase("short", null, "shorter than 8 characters")]
-    [TestCase(null, "one passphrase,another one", "are not the same")]
+    [TestCase(null, "one passphrase,another one", "do not match")]
     [TestCase(null, "tiny,tiny", "shorter than 8 characters")]
     public async Task A_passphrase_that_cannot_be_used_is_refused_before_anything_is_sent(string? variable, string? typed, string told)
     {
@@ -87,7 +87,8 @@ public sealed class RecoveryTests
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
         Assert.That(daemon.Seen.Single().Body[4..], Is.EqualTo(
             """{"Passphrase":"correct horse","AdvertiseAddr":"10.0.0.1"}the file"""));
-        Assert.That(outcome.Error, Does.Contain("node n7, of the cluster as it was on 2026-11-20 10:00:00 UTC, with 2 services.")
+        Assert.That(outcome.Error, Does.Contain("(node n7) is now the only manager.")
+            .And.Contain("Restored the cluster state of 2026-11-20 10:00:00 UTC, with 2 services.")
             .And.Contain("3 former managers are workers now"));
     }
 
@@ -139,12 +140,12 @@ public sealed class RecoveryTests
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /nodes", Nodes).On("POST /swarm/init", "\"b\"");
         var outcome = await CliRun.RunAsync(daemon, "init", "--force-new-cluster");
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
-        Assert.That(outcome.Error, Does.StartWith("Warning: the cluster has a leader, host1, and works without force.")
-            .And.Contain("goes on with this host, node b, as its only manager"));
+        Assert.That(outcome.Error, Does.StartWith("Warning: the cluster has a leader, host1, and works without --force-new-cluster.")
+            .And.Contain("continues with this host, node b, as its only manager"));
         Assert.That(daemon.Seen.Last().Body, Does.Contain("\"ForceNewCluster\":true"));
         await using var lonely = (await FakeDaemon.StartAsync()).On("GET /nodes", """{"message":"no leader"}""", 500)
             .On("POST /swarm/init", "\"b\"");
-        Assert.That((await CliRun.RunAsync(lonely, "init", "--force-new-cluster")).Error, Does.StartWith("The cluster goes on"));
+        Assert.That((await CliRun.RunAsync(lonely, "init", "--force-new-cluster")).Error, Does.StartWith("The cluster continues"));
     }
 
     private static Task<CliOutcome> RunAsync(FakeDaemon daemon, string passphrase, params string[] args) => CliRun.RunAsync(

@@ -33,7 +33,7 @@ public sealed class RegistryLoginTests
         config = """{"auths":{"old.example.com":{"auth":"eDp5"}},"proxies":{"default":{"httpProxy":"http://p"}},"detachKeys":"ctrl-e"}""";
         var outcome = await RunAsync("se:cret\n", "login", "-u", "ann", "--password-stdin", "https://reg.example.com/v2/");
         Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((0, "Login Succeeded\n")), outcome.Error);
-        Assert.That(outcome.Error, Does.Contain($"not encrypted in {Path}").And.Not.Contain("se:cret"));
+        Assert.That(outcome.Error, Does.Contain($"stored unencrypted in {Path}").And.Not.Contain("se:cret"));
         Assert.That(daemon.Seen.Single().Body, Is.EqualTo(
             """{"username":"ann","password":"se:cret","serveraddress":"reg.example.com"}"""));
         var auth = Convert.ToBase64String(Encoding.UTF8.GetBytes("ann:se:cret"));
@@ -92,12 +92,12 @@ public sealed class RegistryLoginTests
         Assert.That(JsonNode.Parse(config!)!.ToJsonString(), Is.EqualTo("""{"auths":{"other.example.com":{"auth":"YTpi"}}}"""));
     }
 
-    [TestCase("secret", "login --password-stdin", null, "there is no user")]
-    [TestCase("", "login -u ann --password-stdin", null, "there is no password")]
-    [TestCase("", "login -u ann", null, "there is no password")]
-    [TestCase("secret", "login -u ann --password-stdin a?b", null, "is no registry")]
-    [TestCase("secret", "login -u ann --password-stdin", "[1]", "is no JSON object")]
-    [TestCase("secret", "login -u ann --password-stdin", "{", "is no JSON object")]
+    [TestCase("secret", "login --password-stdin", null, "a username is required")]
+    [TestCase("", "login -u ann --password-stdin", null, "a password is required")]
+    [TestCase("", "login -u ann", null, "a password is required")]
+    [TestCase("secret", "login -u ann --password-stdin a?b", null, "is not a valid registry")]
+    [TestCase("secret", "login -u ann --password-stdin", "[1]", "is not a JSON object")]
+    [TestCase("secret", "login -u ann --password-stdin", "{", "is not a JSON object")]
     public async Task What_cannot_be_is_refused_before_anything_is_sent(string input, string args, string? file, string told)
     {
         config = file;

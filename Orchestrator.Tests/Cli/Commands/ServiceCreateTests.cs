@@ -159,14 +159,14 @@ public sealed class ServiceCreateTests
     [TestCase("--publish 99999", "not a port")]
     [TestCase("--restart-delay 5", "lacks a unit")]
     [TestCase("--restart-condition sometimes", "use one of none, on-failure, any")]
-    [TestCase("--replicas -1", "not a whole number")]
+    [TestCase("--replicas -1", "not a non-negative integer")]
     [TestCase("--replica 3", "Did you mean --replicas")]
-    [TestCase("--mode global --replicas 2", "does not fit --mode global")]
-    [TestCase("--no-healthcheck --health-cmd x", "exclude each other")]
+    [TestCase("--mode global --replicas 2", "cannot be used with --mode global")]
+    [TestCase("--no-healthcheck --health-cmd x", "are mutually exclusive")]
     [TestCase("--env-file missing", "cannot read missing")]
     [TestCase("--constraint node.role=worker", "node.role==worker")]
     [TestCase("--update-max-failure-ratio 2", "from 0 to 1")]
-    [TestCase("--cap-add X --cap-drop X", "both in")]
+    [TestCase("--cap-add X --cap-drop X", "is in both")]
     [TestCase("--timeout soon", "--timeout")]
     [TestCase("--init=maybe", "use true or false")]
     public async Task A_wrong_value_is_a_usage_error_and_nothing_is_sent(string flags, string message)
@@ -195,7 +195,7 @@ public sealed class ServiceCreateTests
             environment => environment with { ReadFile = _ => Encoding.Latin1.GetBytes("# settings\nNAME=Café\n") },
             ["-H", "unix:///nowhere/d.sock", "service", "create", "--env-file", "app.env", Image]);
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
-        Assert.That(outcome.Error, Does.Contain("app.env, line 2: byte 0xE9 is no UTF-8"));
+        Assert.That(outcome.Error, Does.Contain("app.env, line 2: byte 0xE9 is not valid UTF-8"));
     }
 
     private static async Task<JsonNode> BodyAsync(string[] args)

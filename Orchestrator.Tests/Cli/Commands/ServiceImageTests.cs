@@ -61,13 +61,13 @@ public sealed class ServiceImageTests
         var outcome = await RunAsync("create", "app:1");
         Assert.That(outcome.ExitCode, Is.Zero);
         Assert.That(ImageOf(JsonNode.Parse(daemon.Seen.Last().Body)!), Is.EqualTo("app:1"));
-        Assert.That(outcome.Error, Is.EqualTo("Warning: app:1 is not pinned: the registry docker.io did not answer in time. "
-            + "Each node asks for the tag itself, so tasks may run different versions of it.\n"));
+        Assert.That(outcome.Error, Is.EqualTo("Warning: app:1 is not pinned to a digest: the registry docker.io did not answer in time. "
+            + "Each node resolves the tag itself, so tasks may run different versions of the image.\n"));
     }
 
-    [TestCase(429, "--image app:1", $"app:1@{Older}", "Warning: app:1 stays what it was: no\n")]
-    [TestCase(401, "--image app:1", "app:1", "Warning: app:1 is not pinned: no. Each node asks for the tag itself")]
-    [TestCase(401, "--resolve-image always", $"app:1@{Older}", "Warning: app:1 stays what it was: no\n")]
+    [TestCase(429, "--image app:1", $"app:1@{Older}", "Warning: app:1 keeps its previous digest: no\n")]
+    [TestCase(401, "--image app:1", "app:1", "Warning: app:1 is not pinned to a digest: no. Each node resolves the tag itself")]
+    [TestCase(401, "--resolve-image always", $"app:1@{Older}", "Warning: app:1 keeps its previous digest: no\n")]
     public async Task A_registry_that_is_away_replaces_no_task_and_one_that_denies_a_named_image_is_left_to_the_nodes(
         int status, string args, string image, string says)
     {
@@ -83,7 +83,7 @@ public sealed class ServiceImageTests
     {
         daemon.On("GET /distribution/reg.example.com/app:1/json", """{"message":"no"}""", 401);
         Assert.That((await RunAsync("create", "reg.example.com/app:1")).Error,
-            Does.Contain("swarmnet login reg.example.com, then --with-registry-auth"));
+            Does.Contain("swarmnet login reg.example.com, then use --with-registry-auth"));
     }
 
     [TestCase("--image app:1", $"app:1@{Digest}", Description = "the same tag is asked for again")]
@@ -140,7 +140,7 @@ public sealed class ServiceImageTests
     {
         var outcome = await RunAsync("create", "--with-registry-auth", "other.example.com/app");
         Assert.That(outcome.ExitCode, Is.Zero);
-        Assert.That(outcome.Error, Is.EqualTo("Warning: there are no credentials for other.example.com: swarmnet login stores some.\n"));
+        Assert.That(outcome.Error, Is.EqualTo("Warning: no credentials are stored for other.example.com. Run swarmnet login.\n"));
         Assert.That(daemon.Seen.Last().RegistryAuth, Is.EqualTo("e30="));
     }
 

@@ -108,7 +108,7 @@ public sealed class ServiceUpdateTests
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /networks/back", """{"Id":"back-id"}""")
             .On("GET /services/web", Before).On("POST /services/svc1/update", """{"Warnings":null}""");
         var outcome = await CliRun.RunAsync(daemon, ["service", "update", "-d", .. flags.Split(' '), "web"]);
-        Assert.That(outcome.Error, Is.EqualTo($"Warning: {flags}: web has nothing like that, so nothing is removed\n"));
+        Assert.That(outcome.Error, Is.EqualTo($"Warning: {flags}: web has no matching entry, so nothing was removed\n"));
         Assert.That(outcome.ExitCode, Is.Zero, "a script may remove it twice");
     }
 

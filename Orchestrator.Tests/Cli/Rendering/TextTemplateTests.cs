@@ -51,7 +51,7 @@ public sealed class TextTemplateTests
     [TestCase("{{\"open}}", 3, "is not closed")]
     [TestCase("{{(.Name}}", 3, "never closed")]
     [TestCase("{{$x}}", 3, "unknown variable")]
-    [TestCase("{{index .List 9}}", 3, "not one of 2")]
+    [TestCase("{{index .List 9}}", 3, "out of range for a list of 2")]
     [TestCase("{{.Name %}}", 9, "is not expected")]
     public void A_wrong_template_says_what_and_where(string template, int position, string message)
     {

@@ -94,11 +94,11 @@ public sealed class SyntaxTests
         Assert.That(PublishSyntax.Parse("published=80,target=80,mode=host").Single().PublishedPortEnd, Is.Zero);
     }
 
-    [TestCase("published=9-8,target=80,mode=host", "backwards")]
+    [TestCase("published=9-8,target=80,mode=host", "its start is greater than its end")]
     [TestCase("target=80,mode=host,host_ip=there", "not an IP address")]
-    [TestCase("127.0.0.1:80:80", "an address cannot be chosen")]
+    [TestCase("127.0.0.1:80:80", "a host IP address requires mode=host")]
     [TestCase("8000-8002:80-81", "do not match")]
-    [TestCase("82-80:80", "backwards")]
+    [TestCase("82-80:80", "its start is greater than its end")]
     [TestCase("0", "not a port")]
     [TestCase("published=80", "target is missing")]
     [TestCase("target=80,mode=swarm", "use one of host, ingress")]
@@ -121,21 +121,21 @@ public sealed class SyntaxTests
     }
 
     [TestCase("type=bind,source=/a", "target is missing")]
-    [TestCase("type=tmpfs,source=x,target=/t", "no source")]
-    [TestCase("type=bind,source=/a,target=/b,volume-nocopy", "do not fit")]
+    [TestCase("type=tmpfs,source=x,target=/t", "cannot have a source")]
+    [TestCase("type=bind,source=/a,target=/b,volume-nocopy", "cannot be used with type=bind")]
     [TestCase("type=bind,source=/a,target=/b,bind-propagation=x", "use one of")]
     [TestCase("type=nfs,target=/b", "use one of")]
     [TestCase("target=/b,sorce=/a", "Did you mean source")]
-    [TestCase("target=/b,\"open", "never closed")]
+    [TestCase("target=/b,\"open", "missing closing double quote")]
     [TestCase("type=tmpfs,target=/t,tmpfs-mode=9", "octal")]
-    [TestCase("type=bind,source=/a,target=/b,bind-recursive=readonly", "need readonly")]
+    [TestCase("type=bind,source=/a,target=/b,bind-recursive=readonly", "also require readonly")]
     public void A_wrong_mount_says_what_is_wrong(string text, string message) =>
         Assert.That(() => MountSyntax.Parse(text), Throws.InstanceOf<FormatException>().With.Message.Contains(message));
 
     [TestCase("nofile", "has no limit")]
     [TestCase("nofiles=1", "Did you mean nofile")]
     [TestCase("nofile=5:4", "above the hard limit")]
-    [TestCase("nofile=x", "not a limit")]
+    [TestCase("nofile=x", "not a valid limit")]
     public void A_wrong_ulimit_says_what_is_wrong(string text, string message) =>
         Assert.That(() => ResourceSyntax.ParseUlimit(text), Throws.InstanceOf<FormatException>().With.Message.Contains(message));
 
@@ -155,9 +155,9 @@ public sealed class SyntaxTests
         FilterSyntax.ToJson([new("name", "a"), new("name", "b\"c"), new("label", "k=v")]),
         Is.EqualTo("""{"name":{"a":true,"b\u0022c":true},"label":{"k=v":true}}"""));
 
-    [TestCase("tcp://host", "lacks a port")]
-    [TestCase("http://x", "not an address")]
-    [TestCase("unix://", "not an address")]
+    [TestCase("tcp://host", "has no port")]
+    [TestCase("http://x", "not a valid address")]
+    [TestCase("unix://", "not a valid address")]
     public void A_wrong_address_says_what_is_wrong(string text, string message) =>
         Assert.That(() => ApiAddress.Parse(text), Throws.InstanceOf<FormatException>().With.Message.Contains(message));
 }

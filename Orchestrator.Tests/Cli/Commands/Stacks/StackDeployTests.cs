@@ -75,7 +75,7 @@ public sealed class StackDeployTests
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same);
         Assert.That(await folder.RunAsync("deploy -d --resolve-image never shop"),
-            Is.EqualTo(new CliOutcome(0, "", "Nothing is to be changed.\n")));
+            Is.EqualTo(new CliOutcome(0, "", "The stack is up to date.\n")));
         Assert.That(Sent(), Is.EqualTo(new[] { "POST /secrets/secret1/update" }), "an update that changes nothing compares the secret");
         Assert.That(await folder.RunAsync("diff --resolve-image never shop"), Is.EqualTo(new CliOutcome(0, "Nothing would change.\n", "")));
     }
@@ -101,7 +101,7 @@ public sealed class StackDeployTests
         Deployed(configs: Page.Replace("com.docker.stack.namespace", "owner", StringComparison.Ordinal))
             .On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same);
-        Assert.That((await folder.RunAsync("deploy -d --resolve-image never shop")).Error, Is.EqualTo("Nothing is to be changed.\n"));
+        Assert.That((await folder.RunAsync("deploy -d --resolve-image never shop")).Error, Is.EqualTo("The stack is up to date.\n"));
     }
 
     [Test]
@@ -117,7 +117,7 @@ public sealed class StackDeployTests
     }
 
     [TestCase(Page, "0 of 1 task would be replaced")]
-    [TestCase("[]", "the job would run once more")]
+    [TestCase("[]", "the job would run again")]
     public async Task A_job_runs_again_for_another_file_and_not_for_a_new_version(string known, string told)
     {
         folder = new StackFolder(daemon.Address, """
@@ -146,7 +146,7 @@ public sealed class StackDeployTests
                 ContainerSpec.Image: a -> b
                 TaskTemplate.Networks: + shop_default
                 ContainerSpec.Secrets: + shop_token
-            Nothing is changed. Services: 0 to create, 2 to change, 1 to remove.
+            Nothing was changed. Services: 0 to create, 2 to change, 1 to remove.
 
             """, "")));
         Assert.That(Sent(), Is.Empty);
@@ -167,7 +167,7 @@ public sealed class StackDeployTests
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
         Assert.That(outcome.Error, Does.Contain("compose.yaml:3: warning: ").And.Contain("Error: 2 errors in the Compose files, so nothing was sent\n")
-            .And.Contain("\n  compose.yaml:2: services.web.prots: there is no such key. Did you mean ports?").And.Contain("\n  compose.yaml:3: "));
+            .And.Contain("\n  compose.yaml:2: services.web.prots: unknown key. Did you mean ports?").And.Contain("\n  compose.yaml:3: "));
         Assert.That(daemon.Seen, Is.Empty);
     }
 
@@ -182,8 +182,8 @@ public sealed class StackDeployTests
             """;
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(3));
-        Assert.That(outcome.Error, Does.Contain("compose.yaml:2: there is no network lan: make it with swarmnet network create lan")
-            .And.Contain("compose.yaml:3: there is no secret key"));
+        Assert.That(outcome.Error, Does.Contain("compose.yaml:2: external network lan does not exist: create it with swarmnet network create lan")
+            .And.Contain("compose.yaml:3: external secret key does not exist"));
         Assert.That(Sent(), Is.Empty);
     }
 
@@ -259,7 +259,7 @@ public sealed class StackDeployTests
             .On("GET /tasks", $"[{Task("web1")},{Task("db1", "pending", "no suitable node")}]");
         var outcome = await folder.RunAsync("deploy --resolve-image never -q --timeout 5s shop");
         Assert.That(outcome.ExitCode, Is.EqualTo(6));
-        Assert.That(outcome.Error, Does.Contain("stack shop has not converged within 5s: ").And.Contain(" of 2 services are there\n")
+        Assert.That(outcome.Error, Does.Contain("stack shop has not converged within 5s: ").And.Contain(" of 2 services converged\n")
             .And.Contain("  shop_db: 0 of 1 tasks\n    1/1: no suitable node\n"));
     }
 
@@ -279,12 +279,12 @@ public sealed class StackDeployTests
     {
         Empty();
         folder = new StackFolder(daemon.Address, "") { Input = "services: { a: { image: x, prots: [] } }" };
-        Assert.That((await folder.RunAsync("deploy -c - shop")).Error, Does.Contain("-:1: services.a.prots: there is no such key"));
+        Assert.That((await folder.RunAsync("deploy -c - shop")).Error, Does.Contain("-:1: services.a.prots: unknown key"));
         folder.Files.Clear();
         var outcome = await folder.RunAsync("deploy shop");
         Assert.That((outcome.ExitCode, daemon.Seen.Count), Is.EqualTo((2, 0)));
-        Assert.That(outcome.Error, Does.Contain("there is no Compose file here").And.Contain("docker-compose.yml"));
-        Assert.That((await folder.RunAsync("deploy a/b")).Error, Does.Contain("cannot be the name of a stack"));
+        Assert.That(outcome.Error, Does.Contain("no Compose file found").And.Contain("docker-compose.yml"));
+        Assert.That((await folder.RunAsync("deploy a/b")).Error, Does.Contain("is not a valid stack name"));
     }
 
     [Test]

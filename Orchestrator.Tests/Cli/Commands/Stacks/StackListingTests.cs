@@ -59,7 +59,7 @@ public sealed class StackListingTests
 
             """, """
             still stopping: 1 task
-            Warning: 1 task may still run on nodes that do not answer. They stop when these are back.
+            Warning: 1 task may still be running on unreachable nodes. The nodes stop their tasks when they reconnect.
             Nothing found in stack: other
 
             """)));

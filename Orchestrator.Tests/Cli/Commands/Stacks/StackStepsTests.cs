@@ -92,10 +92,10 @@ public sealed class StackStepsTests
         });
         Assert.That(conflicts.Select(problem => problem.ToString().Split(':')[1] + problem.Text.Split(':')[0]), Is.EqualTo(new[]
         {
-            "4there is a network shop_front already, and it is not of this stack",
-            "5there is no network lan",
-            "10there is no config shared",
-            "2there is a service shop_web already, and it is not of this stack",
+            "4network shop_front already exists and does not belong to this stack",
+            "5external network lan does not exist",
+            "10external config shared does not exist",
+            "2service shop_web already exists and does not belong to this stack",
         }));
         Assert.That(conflicts.All(problem => problem.IsError));
     }
@@ -108,7 +108,7 @@ public sealed class StackStepsTests
             Networks = [Deployed.Networks[0], Deployed.Networks[1] with { Internal = false, Attachable = true }],
         }).Single();
         Assert.That(conflict.IsError, Is.False);
-        Assert.That(conflict.Text, Does.StartWith("internal, attachable: the network shop_front is there already"));
+        Assert.That(conflict.Text, Does.StartWith("internal, attachable: network shop_front already exists"));
     }
 
     [Test]
@@ -122,8 +122,8 @@ public sealed class StackStepsTests
         });
         Assert.That(conflicts.Select(problem => problem.ToString().Split(':')[1] + problem.Text.Split(':')[0]), Is.EqualTo(new[]
         {
-            "7there is a secret shop_token with another content already, and it is not of this stack",
-            "9there is a config shop_page with another content already, and it is not of this stack",
+            "7secret shop_token already exists with different content and does not belong to this stack",
+            "9config shop_page already exists with different content and does not belong to this stack",
         }));
         Assert.That(conflicts.All(problem => problem.IsError));
     }
