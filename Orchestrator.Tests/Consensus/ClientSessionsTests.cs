@@ -115,7 +115,7 @@ public sealed class ClientSessionsTests
         Assert.That(() => _state.Apply(new LogEntry(4, 1, EntryKind.Command, newer)),
             Throws.TypeOf<LogException>().With.Message.Contains("entry 4").And.Message.Contains("version 2"));
         Assert.That(() => _state.ReadSnapshot(4, new byte[] { CommandEnvelope.Mark, 1, 255, 255, 255, 127 }),
-            Throws.TypeOf<LogException>().With.Message.Contains("the snapshot of index 4"));
+            Throws.TypeOf<LogException>().With.Message.Contains("the snapshot at index 4"));
     }
 
     [Test]

@@ -32,7 +32,7 @@ public sealed class MembershipChangesTests
         await _group.AllHaveAsync("before", "after");
         Assert.That(_group.Members[1].Status.Membership.Removed, Is.EqualTo(new[] { new MemberId(3) }));
         await RefusesAsync(leader.Changes.AddLearnerAsync(new Member(new MemberId(3), "n3", "a3", false), default),
-            MembershipFailure.NotAllowed, "never comes back");
+            MembershipFailure.NotAllowed, "cannot be added again");
     }
 
     [Test]
@@ -55,7 +55,7 @@ public sealed class MembershipChangesTests
         await stopped.StopAsync();
         await _group.SettleAsync();
         await RefusesAsync(leader.Changes.RemoveAsync(running.Id, force: false, default),
-            MembershipFailure.NoQuorumLeft, "1 too few can be reached");
+            MembershipFailure.NoQuorumLeft, "needs 1 more to be reachable");
         await _group.DriveAsync(leader.Changes.RemoveAsync(stopped.Id, force: false, default));
         Assert.That(leader.Status.Membership.Members.Select(member => member.Id), Has.No.Member(stopped.Id));
     }
@@ -68,10 +68,10 @@ public sealed class MembershipChangesTests
         var (running, mute) = (_group.Followers(leader).First(), _group.Followers(leader).Last());
         _group.Network.Copies = message => message.From == mute.Id ? 0 : 1;
         await _group.UntilAsync("the leader notices", () => !PeerOf(leader, mute).IsReachable);
-        Assert.That(PeerOf(leader, mute).Problem, Does.StartWith("it is connected, but does not answer"));
+        Assert.That(PeerOf(leader, mute).Problem, Does.StartWith("the manager is connected but does not respond"));
         Assert.That(PeerOf(leader, running), Has.Property("IsReachable").True.And.Property("Problem").Empty);
         await RefusesAsync(leader.Changes.RemoveAsync(running.Id, force: false, default),
-            MembershipFailure.NoQuorumLeft, "1 too few can be reached");
+            MembershipFailure.NoQuorumLeft, "needs 1 more to be reachable");
         _group.Network.Copies = _ => 1;
         await _group.UntilAsync("it is back", () => PeerOf(leader, mute).IsReachable);
     }

@@ -127,7 +127,7 @@ public sealed class RaftNodeAloneTests
             File.Delete(DataFiles.Segment(options.Directory, index));
         var before = Directory.GetFiles(options.Directory).Order().ToArray();
         Assert.That(() => NodeBench.Start(options),
-            Throws.TypeOf<LogException>().With.Message.Contains("is damaged, and the log reaches only to"));
+            Throws.TypeOf<LogException>().With.Message.Contains("is damaged, and the log ends at"));
         Assert.That(Directory.GetFiles(options.Directory).Order(), Is.EqualTo(before));
     }
 

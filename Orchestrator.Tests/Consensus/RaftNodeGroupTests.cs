@@ -103,7 +103,7 @@ public sealed class RaftNodeGroupTests
         var waiting = alone.ProposeAsync("a");
         var why = (await Assert.ThrowsAsync<ProposalException>(() => _group.DriveAsync(waiting)))!;
         Assert.That(why.Failure, Is.EqualTo(ProposalFailure.NoLeader));
-        Assert.That(why.Message, Does.Contain("not known whether").And.Contain("1 more of them must run"));
+        Assert.That(why.Message, Does.Contain("not known whether").And.Contain("1 more must be running"));
         var late = alone.ProposeAsync("b");
         await _group.SettleAsync(); // at once: the clock stands still
         Assert.That(async () => await late, Throws.TypeOf<ProposalException>()

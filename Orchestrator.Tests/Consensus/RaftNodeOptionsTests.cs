@@ -19,7 +19,7 @@ public sealed class RaftNodeOptionsTests
     [TestCase(50, 75, 1000, "multiple of the tick")]
     [TestCase(50, 100, 450, "five heartbeats (500 ms)")]
     [TestCase(50, 100, 1020, "multiple of the tick")]
-    [TestCase(5, 100, 1000, "10 ms to 1 s")]
+    [TestCase(5, 100, 1000, "between 10 ms and 1 s")]
     [TestCase(50, 100, 61_000, "at most 1 min")]
     [TestCase(50, 100, 11_000, "three election timeouts")]
     public void Times_that_do_not_fit_together_are_refused_with_what_to_give(

@@ -31,7 +31,7 @@ public sealed class FactsReaderTests
             _directory.Path, static () => throw new LogException(LogFailure.FlushFailed, "it does not say when a flush fails"));
         var found = Diagnosis.Of(facts).Single(finding => finding.Check == "flush");
         Assert.That((found.Severity, found.What),
-            Is.EqualTo((Severity.Error, $"{_directory.Path} keeps nothing: it does not say when a flush fails")));
+            Is.EqualTo((Severity.Error, $"cannot write durably to {_directory.Path}: it does not say when a flush fails")));
     }
 
     [Test]

@@ -23,7 +23,7 @@ public sealed class LoopGroupTests
         var host = new HostContext(new DaemonOptions(), TimeProvider.System, NullLoggerFactory.Instance);
         await using var group = new LoopGroup(host, NullLogger.Instance);
         group.Start("short", _ => Task.CompletedTask);
-        Assert.That((await host.Fatal.Task.WaitAsync(Patience)).Message, Does.Contain("'short' ended although nobody stopped it"));
+        Assert.That((await host.Fatal.Task.WaitAsync(Patience)).Message, Does.Contain("'short' exited unexpectedly"));
     }
 
     [Test]

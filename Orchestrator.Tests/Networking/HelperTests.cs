@@ -167,7 +167,7 @@ public sealed class HelperTests : IAsyncDisposable
     {
         _options = _options with { Router = "/run/netns/nowhere-at-all" };
         var error = await Assert.ThrowsAsync<NetworkException>(() => Launcher("one").EnsureAsync(default));
-        Assert.That(error!.Message, Does.Contain("does not start").And.Contain("/run/netns/nowhere-at-all"));
+        Assert.That(error!.Message, Does.Contain("failed to start").And.Contain("/run/netns/nowhere-at-all"));
     }
 
     [Test]

@@ -106,7 +106,7 @@ public sealed class PluginTests : IAsyncDisposable
     {
         await WriteNamesAsync("10.0.1.6");
         var answer = await CallAsync("/NetworkDriver.CreateEndpoint", Create(Attach));
-        Assert.That(ErrorOf(answer), Does.StartWith("the address 10.0.1.5 is not this container's any more"));
+        Assert.That(ErrorOf(answer), Does.StartWith("the address 10.0.1.5 no longer belongs to this container"));
         Assert.That(await _lab.SetsAsync(), Does.Not.Contain("10.0.1.5"));
     }
 
@@ -117,8 +117,8 @@ public sealed class PluginTests : IAsyncDisposable
     {
         await CallAsync("/NetworkDriver.CreateEndpoint", Create(Attach));
         var before = await _lab.SetsAsync();
-        Assert.That(ErrorOf(await CallAsync(path, "")), Does.Contain("came without what it needs"));
-        Assert.That(ErrorOf(await CallAsync(path, "{}")), Does.Contain("is no id"));
+        Assert.That(ErrorOf(await CallAsync(path, "")), Does.Contain("request lacks required data"));
+        Assert.That(ErrorOf(await CallAsync(path, "{}")), Does.Contain("is not a valid endpoint ID"));
         Assert.That(await _lab.SetsAsync(), Is.EqualTo(before));
     }
 
@@ -164,13 +164,14 @@ public sealed class PluginTests : IAsyncDisposable
     {
         using var daemon = Daemon([], new GuestAnswer(Error: GuestAnswer.NotAttachable));
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null))),
-            Is.EqualTo("swarmnet: containers join this network as tasks of a service; make it with --attachable for others"));
+            Is.EqualTo("swarmnet: only service tasks can join this network; "
+                + "create the network with --attachable to allow other containers"));
     }
 
     [Test]
     public async Task A_container_that_is_no_task_cannot_join_without_the_daemon() =>
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null))),
-            Does.Contain("daemon does not answer"));
+            Does.Contain("daemon, which assigns this network's addresses, is not responding"));
 
     [Test]
     public async Task The_engine_stops_containers_also_while_the_daemon_hangs()

@@ -39,8 +39,8 @@ public sealed class ClusterRestoreTests
     {
         var image = await ImageAsync();
         await RefusesAsync([0xC1], "cannot be used: cannot read BackupImage");
-        await RefusesAsync(RecordSerializer.Serialize(image with { Format = 2 }), "format 2; this version knows format 1 only");
-        await RefusesAsync(RecordSerializer.Serialize(image with { State = new StateImage() }), "it holds no cluster");
+        await RefusesAsync(RecordSerializer.Serialize(image with { Format = 2 }), "format 2; this version supports only format 1");
+        await RefusesAsync(RecordSerializer.Serialize(image with { State = new StateImage() }), "it contains no cluster");
         var without = image.State with { Objects = [.. image.State.Objects.OfType<Cluster>().Select(cluster => cluster with { CaKey = "" })] };
         await RefusesAsync(RecordSerializer.Serialize(image with { State = without }), "cannot be used");
     }

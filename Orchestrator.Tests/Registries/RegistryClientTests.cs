@@ -65,10 +65,10 @@ public sealed class RegistryClientTests
         Assert.That((await client.FindAsync(Name(server, $"app:1@{first}"), null, default)).Digest, Is.EqualTo(first));
     }
 
-    [TestCase(RegistryDoor.Basic, null, "it wants credentials")]
-    [TestCase(RegistryDoor.Basic, "wrong", "it does not take the credentials")]
-    [TestCase(RegistryDoor.Token, null, "it wants credentials")]
-    [TestCase(RegistryDoor.Token, "wrong", "it does not take the credentials")]
+    [TestCase(RegistryDoor.Basic, null, "authentication required")]
+    [TestCase(RegistryDoor.Basic, "wrong", "invalid credentials")]
+    [TestCase(RegistryDoor.Token, null, "authentication required")]
+    [TestCase(RegistryDoor.Token, "wrong", "invalid credentials")]
     public async Task Who_is_not_let_in_is_told_so_without_the_password(RegistryDoor door, string? password, string reason)
     {
         await using var server = await RegistryServer.StartAsync(door);
@@ -78,7 +78,7 @@ public sealed class RegistryClientTests
         var refused = await Assert.ThrowsAsync<RegistryException>(
             () => client.FindAsync(Name(server, "app:1"), credentials, default));
         Assert.That(refused!.Status, Is.EqualTo(401));
-        Assert.That(refused.Message, Is.EqualTo($"the registry {server.Host} refuses: {reason}"));
+        Assert.That(refused.Message, Is.EqualTo($"the registry {server.Host} refused the request: {reason}"));
     }
 
     [Test]
@@ -89,14 +89,14 @@ public sealed class RegistryClientTests
         var refused = await Assert.ThrowsAsync<RegistryException>(
             () => client.FindAsync(Name(server, "app:1"), null, default));
         Assert.That((refused!.Status, refused.Message),
-            Is.EqualTo((404, $"the registry {server.Host} refuses: manifest unknown")));
+            Is.EqualTo((404, $"the registry {server.Host} refused the request: manifest unknown")));
     }
 
-    [TestCase("{}", "neither a manifest of version 2 nor a list of such")]
-    [TestCase("[1]", "an object is needed")]
-    [TestCase("<html>", "makes no sense")]
-    [TestCase("{\"schemaVersion\":1,\"fsLayers\":[]}", "neither a manifest of version 2")]
-    [TestCase("long", "longer than 4 MiB")]
+    [TestCase("{}", "expected a version 2 manifest or a manifest list")]
+    [TestCase("[1]", "expected a JSON object")]
+    [TestCase("<html>", "sent an invalid response")]
+    [TestCase("{\"schemaVersion\":1,\"fsLayers\":[]}", "expected a version 2 manifest")]
+    [TestCase("long", "larger than 4 MiB")]
     public async Task An_answer_that_makes_no_sense_is_told(string body, string reason)
     {
         await using var server = await RegistryServer.StartAsync();
@@ -115,7 +115,7 @@ public sealed class RegistryClientTests
         server.Instead = http => http.Response.WriteAsync("""{"manifests":[]}""");
         var asked = Name(server, "app@sha256:" + new string('0', 64));
         var refused = await Assert.ThrowsAsync<RegistryException>(() => client.FindAsync(asked, null, default));
-        Assert.That(refused!.Message, Does.Contain("sent something else"));
+        Assert.That(refused!.Message, Does.Contain("sent content that does not match"));
     }
 
     [Test]
@@ -134,7 +134,7 @@ public sealed class RegistryClientTests
         await asked.Task.WaitAsync(Patience);
         time.Advance(TimeSpan.FromSeconds(15));
         var refused = await Assert.ThrowsAsync<RegistryException>(() => finding.WaitAsync(Patience));
-        Assert.That(refused!.Message, Is.EqualTo("the registry reg.example.com did not answer in time"));
+        Assert.That(refused!.Message, Is.EqualTo("the registry reg.example.com did not respond in time"));
     }
 
     /// <summary>Nothing is sent in this test: the answers are made here.</summary>
@@ -151,7 +151,7 @@ public sealed class RegistryClientTests
         }), new InsecureRegistries(), TimeProvider.System);
         Assert.That(ImageName.TryParse(image, out var name));
         var refused = await Assert.ThrowsAsync<RegistryException>(() => client.FindAsync(name!, null, default));
-        Assert.That(refused!.Message, Does.EndWith("cannot be asked: no TLS there"));
+        Assert.That(refused!.Message, Does.EndWith("failed: no TLS there"));
         Assert.That(sent, Is.EqualTo(new[] { address }));
     }
 

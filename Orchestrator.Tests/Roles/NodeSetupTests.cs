@@ -28,6 +28,6 @@ public sealed class NodeSetupTests
         Assert.That(() => NodeSetup.AddressesOf(Manager, new DaemonOptions { Advertise = "nonsense" }),
             Throws.TypeOf<OptionException>().With.Message.Contains("nonsense"));
         Assert.That(() => NodeSetup.AddressesOf(new StoredNode { ListenAddress = "?" }, new DaemonOptions()),
-            Throws.TypeOf<OptionException>().With.Message.Contains("no address to listen on"));
+            Throws.TypeOf<OptionException>().With.Message.Contains("invalid listen address"));
     }
 }

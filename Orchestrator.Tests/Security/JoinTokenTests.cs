@@ -60,9 +60,9 @@ public sealed class JoinTokenTests
     [TestCase("hello", "starts with SWMTKN-1-")]
     [TestCase("SWMTKN-2-" + Digest + "-" + Secret, "starts with SWMTKN-1-")]
     [TestCase("SWMTKN-1-" + Digest + "-" + "short", "65 characters instead of 85")]
-    [TestCase("SWMTKN-1-" + Digest + "x" + Secret, "characters that no token has")]
-    [TestCase("SWMTKN-1-" + Digest + "-ABCDEFGHIJKLMNOPQRSTUVWXY", "characters that no token has")]
-    [TestCase("SWMTKN-1-\u00e91234567890123456789012345678901234567890123456789-" + Secret, "that no token has")]
+    [TestCase("SWMTKN-1-" + Digest + "x" + Secret, "contains invalid characters")]
+    [TestCase("SWMTKN-1-" + Digest + "-ABCDEFGHIJKLMNOPQRSTUVWXY", "contains invalid characters")]
+    [TestCase("SWMTKN-1-\u00e91234567890123456789012345678901234567890123456789-" + Secret, "invalid characters")]
     public void A_malformed_token_is_refused_and_says_why(string text, string why)
     {
         Assert.That(JoinToken.TryParse(text, out _, out var problem), Is.False);

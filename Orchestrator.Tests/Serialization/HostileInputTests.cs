@@ -61,7 +61,7 @@ public sealed class HostileInputTests
 
     [Test]
     public void Bytes_after_the_value_are_refused() =>
-        Assert.That(() => Read<NodeSpec>("9000"), Refuses("1 bytes too many"));
+        Assert.That(() => Read<NodeSpec>("9000"), Refuses("1 unexpected trailing bytes"));
 
     [TestCase("ddffffffff")]
     [TestCase("dcffff9090")]

@@ -74,7 +74,7 @@ public sealed class DurableLogTests
         File.Delete(bench.Segment(2));
         var refusal = bench.Refusal();
         Assert.That(refusal.Failure, Is.EqualTo(LogFailure.Corrupt));
-        Assert.That(refusal.Message, Does.Contain(bench.Segment(3)).And.Contains("index 3 where 2 belongs"));
+        Assert.That(refusal.Message, Does.Contain(bench.Segment(3)).And.Contains("index 3, expected 2"));
     }
 
     [Test]

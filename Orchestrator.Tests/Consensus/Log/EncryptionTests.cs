@@ -66,7 +66,7 @@ public sealed class EncryptionTests
         foreach (var bit in new[] { RecordFormat.HeaderSize, RecordFormat.HeaderSize + 14, 8, 1 })
         {
             File.WriteAllBytes(bench.Segment(1), Forged(intact, SealedHeader.Size, bit));
-            Assert.That(bench.Refusal().Message, Does.Contain("index 1").And.Contains("without its key")
+            Assert.That(bench.Refusal().Message, Does.Contain("index 1").And.Contains("without the encryption key")
                 .Or.Contains("term").Or.Contains("kind"), $"byte {bit} of the record");
         }
     }
@@ -88,7 +88,7 @@ public sealed class EncryptionTests
         var other = _directory.Child("other");
         StorageBench.Open(_options with { Directory = other }).Dispose();
         File.Copy(Path.Combine(other, DataFiles.Keys), Keys, overwrite: true);
-        RefusesWithoutChange(LogFailure.KeyMissing, "does not hold");
+        RefusesWithoutChange(LogFailure.KeyMissing, "which is not in");
     }
 
     [Test]

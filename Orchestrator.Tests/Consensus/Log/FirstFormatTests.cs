@@ -95,7 +95,7 @@ public sealed class FirstFormatTests
     public void Another_host_is_refused_and_a_group_of_several_cannot_take_it_over()
     {
         Assert.That(() => StorageBench.Open(_options with { Node = "node-2" }),
-            Throws.TypeOf<LogException>().With.Message.Contains("belongs to member node-1, this is node-2"));
+            Throws.TypeOf<LogException>().With.Message.Contains("belongs to member node-1, but this member is node-2"));
         var nobody = new NewMember(new MemberId(7), new Membership { Incarnation = 1 });
         Assert.That(() => StorageBench.Open(_options with { IfNew = nobody }), Throws.TypeOf<InvariantException>());
     }

@@ -210,7 +210,7 @@ public sealed class SnapshotTests
             foreach (var chunk in chunks[..^1])
                 bench.Storage.Save(new Flush { Chunk = chunk == chunks[2] ? chunk with { Bytes = flipped } : chunk });
             Assert.That(() => bench.Storage.Save(new Flush { Chunk = chunks[^1], Installs = true }),
-                Throws.TypeOf<LogException>().With.Message.Contains("checksum does not fit"));
+                Throws.TypeOf<LogException>().With.Message.Contains("checksum mismatch"));
         }
         using var again = StorageBench.Open(_options);
         Assert.That(again.Storage.ReceivedSoFar(Sent), Is.Zero);
@@ -283,7 +283,7 @@ public sealed class SnapshotTests
             bench.Append(21, 7, "a");
         }
         Assert.That(() => RaftStorage.Create(_options, snapshot, new PosixDisk(), _ => { }),
-            Throws.TypeOf<LogException>().With.Message.Contains("holds files of another log"));
+            Throws.TypeOf<LogException>().With.Message.Contains("contains files of another Raft log"));
     }
 
     private static bool Receive(

@@ -74,7 +74,7 @@ public sealed class PeerTransportTests
         _b.Attach();
         foreach (var useless in new[] { "", "nonsense", "127.0.0.1", "127.0.0.1:0" })
             _b.Transport.Introduce(_a.Id, useless);
-        Assert.That(_b.Transport.LinkTo(_a.Id).Problem, Is.EqualTo("its address is not known"));
+        Assert.That(_b.Transport.LinkTo(_a.Id).Problem, Is.EqualTo("the manager's address is unknown"));
         _b.Transport.Introduce(_a.Id, _a.Address);
         await _b.SendUntilReceivedAsync(_a, ct);
     }
@@ -187,7 +187,7 @@ public sealed class PeerTransportTests
         _b.Status = _b.Status with { Committed = _b.Status.Membership with { Removed = [_a.Id] } };
         _a.Transport.Send(new Message.ReadIndex(_a.Id, _b.Id, 1, 1));
         Assert.That(await _a.LosesAsync(ct), Is.EqualTo(_b.Id));
-        await _a.UntilLinkAsync(_b, link => link.Problem.Contains("was removed from the managers", StringComparison.Ordinal), ct);
+        await _a.UntilLinkAsync(_b, link => link.Problem.Contains("was removed from the Raft group", StringComparison.Ordinal), ct);
     }
 
     [Test]
@@ -210,7 +210,7 @@ public sealed class PeerTransportTests
         await using var impostor = new PeerHost(0xA, _pki.Manager(Now));
         impostor.Attach();
         impostor.Follow(_b);
-        await impostor.UntilLinkAsync(_b, link => link.Problem.Contains("but the certificate is of node", StringComparison.Ordinal), ct);
+        await impostor.UntilLinkAsync(_b, link => link.Problem.Contains("but the certificate belongs to node", StringComparison.Ordinal), ct);
     }
 
     [Test]
@@ -225,7 +225,7 @@ public sealed class PeerTransportTests
     {
         var impostor = new Member(_a.Id, "another-node", "", true);
         _b.Status = _b.Status with { Membership = new Membership { Incarnation = 7, Members = [impostor] } };
-        await ExpectRefusalAsync("but the certificate is of node", ct);
+        await ExpectRefusalAsync("but the certificate belongs to node", ct);
     }
 
     [Test]
@@ -253,7 +253,7 @@ public sealed class PeerTransportTests
         _b.IsManager = peer => peer.NodeId.Value != _a.AsMember.Node;
         _a.Transport.Send(new Message.ReadIndex(_a.Id, _b.Id, 1, 1));
         Assert.That(await _a.LosesAsync(ct), Is.EqualTo(_b.Id));
-        await _a.UntilLinkAsync(_b, link => link.Problem.Contains("is not a manager (any more)", StringComparison.Ordinal), ct);
+        await _a.UntilLinkAsync(_b, link => link.Problem.Contains("but is not a manager", StringComparison.Ordinal), ct);
     }
 
     [Test]

@@ -113,7 +113,7 @@ public sealed class DockerRuntimeTests
         };
         var e = await Failing.Of(() => runtime.PrepareAsync(task, default));
         Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.NotYet));
-        Assert.That(e.Message, Does.Contain("waiting for cache to run here: it shares its network and volumes"));
+        Assert.That(e.Message, Does.Contain("waiting for cache to run on this node: this task shares its network and volumes"));
         runs = true;
         Assert.That(await runtime.PrepareAsync(task, default), Is.EqualTo("c2"));
         Assert.That(bodies[^1], Does.Contain("\"NetworkMode\":\"container:c1\"").And.Contain("\"VolumesFrom\":[\"c1:ro\"]"));
@@ -194,9 +194,9 @@ public sealed class DockerRuntimeTests
         Assert.That(e.Message, Does.Contain("web.1.t1").And.Contain("c9"));
     }
 
-    [TestCase("local", RuntimeFailure.Rejected, "volume data is there on this node and belongs to driver local, not nfs")]
-    [TestCase("nfs", RuntimeFailure.Unavailable, "just being removed")]
-    [TestCase("nfs:latest", RuntimeFailure.Unavailable, "just being removed")]
+    [TestCase("local", RuntimeFailure.Rejected, "volume data already exists on this node with driver local, not nfs")]
+    [TestCase("nfs", RuntimeFailure.Unavailable, "is being removed")]
+    [TestCase("nfs:latest", RuntimeFailure.Unavailable, "is being removed")]
     public async Task A_volume_of_another_driver_is_named_and_not_waited_for(string driver, RuntimeFailure failure, string reason)
     {
         await using var engine = await FakeEngine.StartAsync(context =>

@@ -59,7 +59,7 @@ public sealed class EngineClientTests
         using var client = engine.Client();
         var e = await Failing.Of(() => client.AskAsync(
             (docker, token) => docker.Images.ListImagesAsync(new(), token), default));
-        Assert.That(e.Message, Does.Contain("is not understood"));
+        Assert.That(e.Message, Does.Contain("cannot parse the response"));
     }
 
     [Test]

@@ -28,7 +28,7 @@ public sealed class ImagePullerTests
         }
         var failure = await Failing.Of(() => pull);
         Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.Unavailable));
-        Assert.That(failure.Message, Is.EqualTo("the pull of app stands still: nothing came for 32 minutes"));
+        Assert.That(failure.Message, Is.EqualTo("the pull of app has stalled: no progress for 32 minutes"));
     }
 
     [TestCase(true, TestName = "An_engine_that_unpacks_a_layer_in_silence_is_waited_for_as_long_as_it_answers")]

@@ -61,8 +61,8 @@ public sealed class ImageSupplyTests
         Assert.That(notices, Is.Empty);
     }
 
-    [TestCase(PullPolicy.Never, "app:1", "its service says that it is not to be pulled (swarmnet.pull)")]
-    [TestCase(PullPolicy.Always, "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "no registry gives an image by its id")]
+    [TestCase(PullPolicy.Never, "app:1", "the service's pull policy forbids pulling it (swarmnet.pull)")]
+    [TestCase(PullPolicy.Always, "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "an image cannot be pulled by its ID")]
     public async Task What_is_not_to_be_pulled_has_to_be_there(PullPolicy policy, string image, string reason)
     {
         hasImage = false;
@@ -82,7 +82,7 @@ public sealed class ImageSupplyTests
         registry = http => http.Json(answer, status);
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
         Assert.That(await runtime.PrepareAsync(Wanted(PullPolicy.Always, "app:1"), default), Is.EqualTo("c1"));
-        Assert.That(notices, Is.EqualTo(new[] { $"the image is what this node had already: {reason}" }));
+        Assert.That(notices, Is.EqualTo(new[] { $"using the image already on this node because the pull failed: {reason}" }));
     }
 
     [Test]
@@ -103,7 +103,7 @@ public sealed class ImageSupplyTests
         await refreshing.WaitAsync(Patience);
         await supply.RefreshAsync(Wanted(PullPolicy.Always, "other:1"), default).WaitAsync(Patience);
         Assert.That(Pulls, Is.EqualTo(1), "the next start does not wait for it");
-        var silent = "the image is what this node had already: its registry did not answer within 15 s";
+        var silent = "using the image already on this node because the pull failed: the registry did not respond within 15 s";
         Assert.That(notices, Is.EqualTo(new[] { silent, silent }));
 
         time.Advance(TimeSpan.FromMinutes(1));

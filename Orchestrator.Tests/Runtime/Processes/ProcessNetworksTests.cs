@@ -161,7 +161,8 @@ public sealed class ProcessNetworksTests
             Shared = [new SharedSource(task.TaskId, new Dependency("web") { Network = true })],
         };
         var e = await Failing.Of(() => _host.Runtime.PrepareAsync(companion, default));
-        Assert.That((e.Failure, e.Message), Is.EqualTo((RuntimeFailure.NotYet, "waiting for web to be here: it shares its network")));
+        Assert.That((e.Failure, e.Message),
+            Is.EqualTo((RuntimeFailure.NotYet, "waiting for web to run on this node: this task shares its network")));
         await _host.Runtime.PrepareAsync(task, default);
         await _host.Runtime.PrepareAsync(companion, default);
         e = await Failing.Of(() => _host.Runtime.StartAsync(companion.TaskId.Value, default));
@@ -188,7 +189,7 @@ public sealed class ProcessNetworksTests
         Assert.That(Space((await _host.Runtime.InspectAsync(id, default))!.Pid, "net"), Is.EqualTo(Space(Environment.ProcessId, "net")));
     }
 
-    [TestCase("bridge", "", "Docker's")]
+    [TestCase("bridge", "", "requires Docker")]
     [TestCase("", "macvlan", "macvlan")]
     public async Task What_only_an_engine_has_is_refused(string node, string driver, string word)
     {

@@ -33,7 +33,7 @@ public sealed class ProcessPlannerTests
     [Test]
     public void An_unknown_program_is_rejected_with_the_way_out() =>
         Assert.That(Refusal(new ContainerSpec { Image = "no-such-image:3" }), Is.EqualTo(
-            "no such program: no-such-image (the process runtime takes the image as a program on the host; "
+            "no such program: no-such-image (the process runtime treats the image name as a program on the host; "
             + "start Docker to run containers)"));
 
     private static IEnumerable<TestCaseData> Impossible =>
