@@ -364,7 +364,7 @@ internal sealed class AgentSessionTests
 
         var stopping = _rig.Agent.StopAllTasksAsync(CancellationToken.None);
         Assert.That(
-            (await session.HearAsync(Assignments.Id(1), TaskState.Running)).Error, Is.EqualTo("its node leaves the cluster"));
+            (await session.HearAsync(Assignments.Id(1), TaskState.Running)).Error, Is.EqualTo("its node is leaving the cluster"));
         await stopping.WaitAsync(TimeSpan.FromSeconds(20));
 
         _rig.Agent.ResumeSessions();

@@ -51,7 +51,7 @@ internal sealed class FenceTests
         _fence.Look();
 
         await _rig.UntilAsync(1, TaskState.Orphaned);
-        Assert.That(_rig.StatusOf(1)!.Error, Is.EqualTo("stopped by its node: no manager was reached for 10 s"));
+        Assert.That(_rig.StatusOf(1)!.Error, Is.EqualTo("stopped by its node: no manager was reachable for 10 s"));
         Assert.That(_rig.StatusOf(2)!.State, Is.EqualTo(TaskState.Running), "it is not exclusive");
 
         Answer(2);

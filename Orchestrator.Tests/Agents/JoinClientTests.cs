@@ -92,7 +92,7 @@ internal sealed class JoinClientTests
         var problem = await ProblemAsync(socket.LocalEndpoint.ToString()!, _token);
 
         Assert.That(problem.Failure, Is.EqualTo(JoinFailure.Unreachable));
-        Assert.That(problem.Message, Does.Contain("no answer in 4 s"));
+        Assert.That(problem.Message, Does.Contain("no response within 4 s"));
     }
 
     [Test]
@@ -103,7 +103,7 @@ internal sealed class JoinClientTests
         var problem = await ProblemAsync(manager.Address, _token);
 
         Assert.That((problem.Failure, _requests.Count), Is.EqualTo((JoinFailure.Unreachable, 1)));
-        Assert.That(problem.Message, Does.Contain("has not answered in 5 s"));
+        Assert.That(problem.Message, Does.Contain("did not respond within 5 s"));
     }
 
     [Test]
@@ -112,7 +112,7 @@ internal sealed class JoinClientTests
         var problem = await ProblemAsync("not an address", _token);
 
         Assert.That(problem.Failure, Is.EqualTo(JoinFailure.Unreachable));
-        Assert.That(problem.Message, Does.StartWith("\"not an address\" is not the address of a manager"));
+        Assert.That(problem.Message, Does.StartWith("\"not an address\" is not a valid manager address"));
     }
 
     [Test]
@@ -230,7 +230,7 @@ internal sealed class JoinClientTests
         var problem = await ProblemAsync(one.Address, _token);
 
         Assert.That(problem.Failure, Is.EqualTo(JoinFailure.Unavailable));
-        Assert.That(problem.Message, Does.Contain("does not lead"));
+        Assert.That(problem.Message, Does.Contain("is not the leader"));
     }
 
     private async Task<ScriptedManager> FollowerAsync(string leader)
@@ -249,7 +249,7 @@ internal sealed class JoinClientTests
         }
         context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         context.Response.Headers[ClusterPaths.LeaderHeader] = leader;
-        await context.Response.WriteAsync("this manager does not lead the cluster");
+        await context.Response.WriteAsync("this manager is not the leader");
     };
 
     private async Task<JoinException> ProblemAsync(string manager, JoinToken token) =>

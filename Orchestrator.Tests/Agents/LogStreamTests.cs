@@ -80,8 +80,8 @@ internal sealed class LogStreamTests
         Assert.That(_manager.Logs["r1"].Select(line => line.Stream), Is.All.EqualTo(LogStream.System));
         Assert.That(_manager.Logs["r1"].Select(Text), Is.EquivalentTo(new[]
         {
-            $"no log of task {Assignments.Id(1)}: the log driver \"none\" cannot be read\n",
-            $"no log of task {Assignments.Id(7)}: the task has no container on this node\n",
+            $"no logs for task {Assignments.Id(1)}: the log driver \"none\" cannot be read\n",
+            $"no logs for task {Assignments.Id(7)}: the task has no container on this node\n",
         }));
     }
 
@@ -95,7 +95,7 @@ internal sealed class LogStreamTests
         await AskAsync("next", follow: true, 1);
 
         Assert.That(await EndAsync("next"), Is.EqualTo("complete"));
-        Assert.That(Text(_manager.Logs["next"].Single()), Does.EndWith("this node sends too many logs already\n"));
+        Assert.That(Text(_manager.Logs["next"].Single()), Does.EndWith("this node has too many open log streams\n"));
         Assert.That(_rig.Runtime.OpenLogs, Is.EqualTo(MostStreams));
     }
 

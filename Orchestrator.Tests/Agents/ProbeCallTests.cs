@@ -31,7 +31,7 @@ internal sealed class ProbeCallTests
         using var listener = Listen(out var port);
         Assert.That(await AskAsync(ProbeWay.Tcp, $"{port}"), Is.Empty);
         Assert.That(await AskAsync(ProbeWay.Http, $"http://localhost:{port}/", patience: 300),
-            Is.EqualTo($"GET http://localhost:{port}/: no answer in 300ms"));
+            Is.EqualTo($"GET http://localhost:{port}/: no response within 300ms"));
     }
 
     [TestCase(ProbeWay.Http, "http://localhost:PORT/", "GET http://localhost:PORT/: Connection refused")]
@@ -47,7 +47,8 @@ internal sealed class ProbeCallTests
     public async Task What_a_program_writes_moves_nobodys_cursor()
     {
         var runtime = new FakeRuntime(TimeProvider.System) { Answer = _ => new CommandEnd(1, "\u001b[2Jgone") };
-        Assert.That(await AskAsync(ProbeWay.Command, "check", runtime: runtime), Is.EqualTo("its command ended with 1:  [2Jgone"));
+        Assert.That(await AskAsync(ProbeWay.Command, "check", runtime: runtime),
+            Is.EqualTo("the probe command exited with code 1:  [2Jgone"));
     }
 
     private static async Task<string> AskAsync(

@@ -82,7 +82,7 @@ internal sealed class TaskNetworkTests
             IngressPorts = [new PortConfig { Target = port }],
         }));
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(50));
-        Assert.That(rig.StatusOf(1)!.Message, Is.EqualTo($"waiting until it listens on port {port}"));
+        Assert.That(rig.StatusOf(1)!.Message, Is.EqualTo($"waiting for the task to listen on port {port}"));
         socket.Listen();
         rig.Clock.Advance(TimeSpan.FromMilliseconds(50));
         await rig.UntilAsync(1, TaskState.Running);

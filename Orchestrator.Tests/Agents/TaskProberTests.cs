@@ -19,7 +19,7 @@ internal sealed class TaskProberTests
         rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 2);
         Assert.That(rig.StatusOf(1), Has.Property("State").EqualTo(TaskState.Starting)
-            .And.Property("Message").EqualTo("waiting until it is ready").And.Property("Error").Empty);
+            .And.Property("Message").EqualTo("waiting for the readiness probe").And.Property("Error").Empty);
 
         rig.Runtime.Answer = _ => Yes;
         await PassAsync(rig, 1);
@@ -29,7 +29,7 @@ internal sealed class TaskProberTests
         await PassAsync(rig, 2);
         Assert.That(rig.StatusOf(1)!.Error, Is.Empty, "three in a row make it");
         await PassAsync(rig, 1);
-        await UntilErrorAsync(rig, "not ready: its command ended with 1: still loading");
+        await UntilErrorAsync(rig, "not ready: the probe command exited with code 1: still loading");
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Running), "it goes on");
 
         rig.Runtime.Answer = _ => Yes;
@@ -44,7 +44,7 @@ internal sealed class TaskProberTests
         rig.Runtime.Answer = _ => new CommandEnd(null, "");
         rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 15);
-        await UntilErrorAsync(rig, "not ready: its command has not ended in 5s");
+        await UntilErrorAsync(rig, "not ready: the probe command timed out after 5s");
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Starting));
     }
 
@@ -58,7 +58,7 @@ internal sealed class TaskProberTests
         rig.Runtime.Answer = _ => No;
         await PassAsync(rig, 3);
         await rig.UntilAsync(1, TaskState.Failed);
-        Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("not alive: its command ended with 1: still loading"));
+        Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("liveness probe failed: the probe command exited with code 1: still loading"));
         Assert.That(rig.Runtime.CountOf("stop"), Is.EqualTo(1));
     }
 
@@ -80,7 +80,7 @@ internal sealed class TaskProberTests
         rig.Runtime.Answer = _ => throw new RuntimeException(RuntimeFailure.Unavailable, "exec is forbidden");
         rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 3);
-        await UntilErrorAsync(rig, "not ready: it could not be asked: exec is forbidden");
+        await UntilErrorAsync(rig, "not ready: the probe could not be run: exec is forbidden");
         rig.Runtime.Answer = _ => Yes;
         await PassAsync(rig, 1);
         await rig.UntilAsync(1, TaskState.Running);

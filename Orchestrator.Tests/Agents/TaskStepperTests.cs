@@ -55,7 +55,7 @@ internal sealed class TaskStepperTests
 
         var story = new TaskStory(Listener()) { Listens = false };
         Assert.That(story.Run(), Does.EndWith("inspect probe starting retry(50)"));
-        Assert.That(story.Status.Message, Is.EqualTo("waiting until it listens on port 80, 81"));
+        Assert.That(story.Status.Message, Is.EqualTo("waiting for the task to listen on port 80, 81"));
         Assert.That(story.After(TimeSpan.FromMilliseconds(50)), Is.EqualTo("probe retry(50)"));
         story.Listens = true;
         Assert.That(story.After(TimeSpan.FromMilliseconds(50)), Is.EqualTo("probe running"));
@@ -88,7 +88,7 @@ internal sealed class TaskStepperTests
             Listens = false, OnStart = now => now with { Exposed = [5671, 5672] },
         };
         Assert.That(story.Run(), Does.EndWith("inspect probe starting retry(50)"));
-        Assert.That(story.Status.Message, Is.EqualTo("waiting until it listens on port 5671 or 5672"));
+        Assert.That(story.Status.Message, Is.EqualTo("waiting for the task to listen on port 5671 or 5672"));
         Assert.That(story.After(TimeSpan.FromSeconds(2)), Is.EqualTo("probe retry(200)"));
         Assert.That(story.After(TimeSpan.FromSeconds(1)), Is.EqualTo("running"));
     }

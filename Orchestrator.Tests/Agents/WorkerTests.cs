@@ -83,7 +83,7 @@ internal sealed class WorkerTests
             Directory.Delete(files, recursive: true);
             rig.Worker.Apply(Assignments.Change(1, task with { Desired = TaskState.Running }));
             await Eventually.TrueAsync(() => rig.StatusOf(1)!.State.IsTerminal(), "it has ended");
-            Assert.That(rig.StatusOf(1)!.Error, Does.Contain("its secrets and configs are gone"));
+            Assert.That(rig.StatusOf(1)!.Error, Does.Contain("the task's secrets and configs were lost"));
             Assert.That(rig.Runtime.CountOf("start"), Is.Zero);
         }
         finally
@@ -382,7 +382,7 @@ internal sealed class WorkerTests
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMinutes(2));
         rig.Clock.Advance(TimeSpan.FromMinutes(2));
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(250));
-        Assert.That(rig.Failed, Does.Contain("Start: the runtime has not answered in 120 s"));
+        Assert.That(rig.Failed, Does.Contain("Start: the runtime did not respond within 120 s"));
 
         rig.Clock.Advance(TimeSpan.FromSeconds(1));
 

@@ -99,7 +99,7 @@ public sealed class ServiceClaimsTests
         Assert.That(ProblemOf(spec => spec with
         {
             Endpoint = new() { Ports = [new PortConfig { Protocol = PortProtocol.Udp, Target = 1, Published = 4789 }] },
-        }), Is.EqualTo("port '4789' is already in use for the traffic between nodes"));
+        }), Is.EqualTo("port '4789' is already in use for traffic between nodes"));
     }
 
     [Test]

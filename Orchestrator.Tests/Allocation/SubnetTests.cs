@@ -49,7 +49,7 @@ public sealed class SubnetTests
 
     [TestCase("x", "invalid auxiliary address nas=x: invalid address")]
     [TestCase("10.2.0.1", "invalid auxiliary address nas=10.2.0.1: parent subnet 10.1.0.0/24 doesn't contain this address")]
-    [TestCase("10.1.0.1", "invalid auxiliary address nas=10.1.0.1: it is the gateway's; choose another with --gateway")]
+    [TestCase("10.1.0.1", "invalid auxiliary address nas=10.1.0.1: the gateway uses it; set another with --gateway")]
     public void An_auxiliary_address_that_cannot_be_is_refused(string address, string told)
     {
         var pool = new AddressPool { Subnet = "10.1.0.0/24", Reserved = StringMap.Empty.Add("nas", address) };
@@ -85,23 +85,23 @@ public sealed class SubnetTests
         Assert.That(one.Gateway6, Is.EqualTo(one.Subnet6.Replace("::/64", "::1", StringComparison.Ordinal)));
     }
 
-    [TestCase("10.1.0.0", ExpectedResult = "invalid subnet 10.1.0.0: invalid CIDR block notation, need one as 10.1.0.0/24")]
-    [TestCase("10.1/16", ExpectedResult = "invalid subnet 10.1/16: invalid CIDR block notation, need one as 10.1.0.0/24")]
-    [TestCase("10.1.0.0/33", ExpectedResult = "invalid subnet 10.1.0.0/33: invalid CIDR block notation, need one as 10.1.0.0/24")]
+    [TestCase("10.1.0.0", ExpectedResult = "invalid subnet 10.1.0.0: invalid CIDR block notation, expected a block such as 10.1.0.0/24")]
+    [TestCase("10.1/16", ExpectedResult = "invalid subnet 10.1/16: invalid CIDR block notation, expected a block such as 10.1.0.0/24")]
+    [TestCase("10.1.0.0/33", ExpectedResult = "invalid subnet 10.1.0.0/33: invalid CIDR block notation, expected a block such as 10.1.0.0/24")]
     [TestCase("10.1.0.5/24", ExpectedResult = "invalid subnet 10.1.0.5/24: it should be 10.1.0.0/24")]
-    [TestCase("10.1.0.0/30", ExpectedResult = "invalid subnet 10.1.0.0/30: it is too small, need /29 or larger")]
-    [TestCase("169.254.8.0/24", ExpectedResult = "invalid subnet 169.254.8.0/24: it overlaps 169.254.0.0/16, which stands for the way between the nodes")]
-    [TestCase("0.0.0.0/0", ExpectedResult = "invalid subnet 0.0.0.0/0: it overlaps 0.0.0.0/8, which stands for no address at all")]
+    [TestCase("10.1.0.0/30", ExpectedResult = "invalid subnet 10.1.0.0/30: it is too small, expected /29 or larger")]
+    [TestCase("169.254.8.0/24", ExpectedResult = "invalid subnet 169.254.8.0/24: it overlaps 169.254.0.0/16, which is reserved for routing between nodes")]
+    [TestCase("0.0.0.0/0", ExpectedResult = "invalid subnet 0.0.0.0/0: it overlaps 0.0.0.0/8, which is reserved for unspecified addresses")]
     [TestCase("10.0.0.128/25", ExpectedResult = "invalid subnet 10.0.0.128/25: it overlaps 10.0.0.0/24 of network ingress")]
-    [TestCase("fd00::/64", ExpectedResult = "invalid subnet fd00::/64: the network has no IPv6 (--ipv6)")]
+    [TestCase("fd00::/64", ExpectedResult = "invalid subnet fd00::/64: IPv6 is not enabled on the network (--ipv6)")]
     [TestCase("10.1.0.0/24", "10.1.1.0/25", ExpectedResult = "invalid ip-range 10.1.1.0/25: parent subnet 10.1.0.0/24 doesn't contain ip-range")]
     [TestCase("10.1.0.0/24", "10.1.0.0/16", ExpectedResult = "invalid ip-range 10.1.0.0/16: CIDR block is bigger than its parent subnet 10.1.0.0/24")]
     [TestCase("10.1.0.0/24", "10.1.0.7/25", ExpectedResult = "invalid ip-range 10.1.0.7/25: it should be 10.1.0.0/25")]
     [TestCase("10.1.0.0/24", "10.1.0.0/31", ExpectedResult = "invalid ip-range 10.1.0.0/31: it leaves no address for a task")]
     [TestCase("10.1.0.0/24", "", "10.1.1.1", ExpectedResult = "invalid gateway 10.1.1.1: parent subnet 10.1.0.0/24 doesn't contain this address")]
-    [TestCase("10.1.0.0/24", "", "10.1.0.0", ExpectedResult = "invalid gateway 10.1.0.0: the first and the last address of 10.1.0.0/24 are nobody's")]
+    [TestCase("10.1.0.0/24", "", "10.1.0.0", ExpectedResult = "invalid gateway 10.1.0.0: the first and last addresses of 10.1.0.0/24 are reserved")]
     [TestCase("10.1.0.0/24", "", "fd00::1", ExpectedResult = "invalid gateway fd00::1: parent subnet is an IPv4 block")]
-    [TestCase("", "", "10.1.0.1", ExpectedResult = "invalid gateway 10.1.0.1: it needs a subnet that it is in (--subnet)")]
+    [TestCase("", "", "10.1.0.1", ExpectedResult = "invalid gateway 10.1.0.1: it requires a subnet that contains it (--subnet)")]
     public string What_is_wrong_is_told(string subnet, string range = "", string gateway = "") =>
         ProblemOf(new AddressPool { Subnet = subnet, Range = range, Gateway = gateway });
 
@@ -116,13 +116,13 @@ public sealed class SubnetTests
         Assert.That(ProblemOf(With("10.1.0.2") with { Range = "10.1.0.2/32" }),
             Is.EqualTo("invalid ip-range 10.1.0.2/32: it leaves no address for a task"));
         Assert.That(ProblemOf(new AddressPool { Reserved = StringMap.Empty.Add("printer", "10.1.0.2") }),
-            Is.EqualTo("invalid auxiliary address 10.1.0.2: it needs a subnet that it is in (--subnet)"));
+            Is.EqualTo("invalid auxiliary address 10.1.0.2: it requires a subnet that contains it (--subnet)"));
     }
 
     [Test]
     public void A_network_has_one_subnet_of_each_family() => Assert.That(
         ProblemOf(new AddressPool { Subnet = "10.1.0.0/24" }, new AddressPool { Subnet = "10.2.0.0/24" }),
-        Is.EqualTo("invalid subnet 10.2.0.0/24: a network has one IPv4 subnet, and 10.1.0.0/24 is named already"));
+        Is.EqualTo("invalid subnet 10.2.0.0/24: a network can have only one IPv4 subnet, and 10.1.0.0/24 is already specified"));
 
     [Test]
     public void Pools_that_run_out_say_so()
@@ -134,8 +134,8 @@ public sealed class SubnetTests
         Assert.That(plane.AddNetwork("one").Subnet, Is.EqualTo("10.9.0.0/28"), "ingress has all of the first pool");
         plane.AddNetwork("two");
         Assert.That(ProblemOf(), Is.EqualTo("could not find an available, non-overlapping IPv4 subnet: all of 10.0.0.0/24, "
-            + "10.9.0.0/27 are in use, /28 each; remove networks that nobody needs (swarmnet network prune), or choose one "
-            + "outside with --subnet"));
+            + "10.9.0.0/27 are in use, /28 each; remove unused networks (swarmnet network prune), or choose a subnet "
+            + "outside the pools with --subnet"));
         Assert.That(plane.AddNetwork("three", spec => spec with { Pools = [new AddressPool { Subnet = "10.8.0.0/24" }] }).Subnet,
             Is.EqualTo("10.8.0.0/24"));
     }
@@ -157,10 +157,10 @@ public sealed class SubnetTests
     }
 
     [TestCase(24, "10.0.0.0/8", "192.168.0.0/16", ExpectedResult = null)]
-    [TestCase(30, "10.0.0.0/8", ExpectedResult = "invalid default address pool mask length 30: need 1 to 29")]
+    [TestCase(30, "10.0.0.0/8", ExpectedResult = "invalid default address pool mask length 30: expected 1 to 29")]
     [TestCase(24, "10.0.0.0/8", "10.5.0.0/16", ExpectedResult = "invalid default address pool 10.5.0.0/16: it overlaps 10.0.0.0/8")]
-    [TestCase(24, "10.0.0.0/25", ExpectedResult = "invalid default address pool 10.0.0.0/25: it is smaller than one subnet of it, /24")]
-    [TestCase(24, "2001:db8::/32", ExpectedResult = "invalid default address pool 2001:db8::/32: need an IPv4 block")]
+    [TestCase(24, "10.0.0.0/25", ExpectedResult = "invalid default address pool 10.0.0.0/25: it is smaller than a single /24 subnet")]
+    [TestCase(24, "2001:db8::/32", ExpectedResult = "invalid default address pool 2001:db8::/32: expected an IPv4 block")]
     public string? Pools_are_checked(int size, params string[] pools) => Subnets.ProblemOfPools([.. pools], size);
 
     private string ProblemOf(params AddressPool[] pools)

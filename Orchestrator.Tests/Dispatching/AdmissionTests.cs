@@ -80,7 +80,7 @@ public sealed class AdmissionTests
         using var other = new TestPki();
         var token = JoinToken.Create(other.CaCertificate, IdSource.Secure).Reveal();
         await RefusedAsync(
-            request => request with { Token = token }, HttpStatusCode.Forbidden, "of another cluster", ct);
+            request => request with { Token = token }, HttpStatusCode.Forbidden, "belongs to another cluster", ct);
     }
 
     [Test]
@@ -127,7 +127,7 @@ public sealed class AdmissionTests
     public async Task A_manager_that_does_not_lead_says_so(CancellationToken ct)
     {
         manager.Leading = null;
-        await RefusedAsync(request => request, HttpStatusCode.ServiceUnavailable, "does not lead", ct);
+        await RefusedAsync(request => request, HttpStatusCode.ServiceUnavailable, "is not the leader", ct);
         using var client = manager.ClientOf(null);
         var ca = await client.GetStringAsync(new Uri(ClusterPaths.Ca, UriKind.Relative), ct);
         Assert.That(ca, Is.EqualTo(manager.Cluster.CaCertificate));
@@ -196,7 +196,7 @@ public sealed class AdmissionTests
         time.Advance(TimeSpan.FromSeconds(5));
         var why = (await Assert.ThrowsAsync<RefusedException>(() => renewing))!;
         Assert.That(why.Status, Is.EqualTo(503));
-        Assert.That(why.Message, Does.Contain("not confirmed within 5 s"));
+        Assert.That(why.Message, Does.Contain("did not confirm the node's role within 5 s"));
     }
 
     [TestCase(ClusterPaths.Renew)]

@@ -89,6 +89,6 @@ public sealed class LeaderGateTests
         Assert.That(answer.StatusCode, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
         Assert.That(answer.Headers.GetValues(ClusterPaths.LeaderHeader), Is.EqualTo(new[] { leader }));
         var text = await answer.Content.ReadAsStringAsync(ct);
-        Assert.That(text, Is.EqualTo($"this manager does not lead the cluster: the one at {leader} does"));
+        Assert.That(text, Is.EqualTo($"this manager is not the leader: the leader is at {leader}"));
     }
 }

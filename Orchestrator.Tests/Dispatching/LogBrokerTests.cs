@@ -126,7 +126,7 @@ public sealed class LogBrokerTests
         await upload.SendAsync(new TaskId("a"), "a1\n", ct);
         upload.BreakOff();
         Assert.That(
-            await reading, Is.EqualTo(new[] { "a1\n", "System the log from its node has broken off\n" }));
+            await reading, Is.EqualTo(new[] { "a1\n", "System the log stream from its node was interrupted\n" }));
     }
 
     [Test]
@@ -153,7 +153,7 @@ public sealed class LogBrokerTests
         await upload.SendAsync(new TaskId("b"), "forged\n", ct);
         Assert.That((await upload.Answer).StatusCode, Is.EqualTo(HttpStatusCode.BadRequest));
         upload.BreakOff();
-        Assert.That(await reading, Is.EqualTo(new[] { "System the log from its node has broken off\n" }));
+        Assert.That(await reading, Is.EqualTo(new[] { "System the log stream from its node was interrupted\n" }));
     }
 
     [Test]

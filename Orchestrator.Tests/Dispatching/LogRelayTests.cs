@@ -54,7 +54,7 @@ public sealed class LogRelayTests
 
     [Test]
     public async Task While_no_manager_leads_the_log_says_so(CancellationToken ct) => Assert.That(
-        (await CollectAsync(Relay(""), ct)).Single(), Does.StartWith("System no log: no manager leads the cluster"));
+        (await CollectAsync(Relay(""), ct)).Single(), Does.StartWith("System no logs: the cluster has no leader"));
 
     [Test]
     public async Task A_leader_that_cannot_be_reached_is_named(CancellationToken ct)
@@ -65,7 +65,7 @@ public sealed class LogRelayTests
         socket.Stop();
         Assert.That(
             (await CollectAsync(Relay(address), ct)).Single(),
-            Does.StartWith($"System no log: cannot reach the manager at {address}"));
+            Does.StartWith($"System no logs: cannot reach the manager at {address}"));
     }
 
     [Test]
@@ -74,7 +74,7 @@ public sealed class LogRelayTests
         await leader.StopLeadingAsync();
         Assert.That(
             (await CollectAsync(Relay(leader.Address.Authority), ct)).Single(),
-            Does.Contain($"the manager at {leader.Address.Authority} refuses: this manager does not lead"));
+            Does.Contain($"the manager at {leader.Address.Authority} refused the request: this manager is not the leader"));
     }
 
     [Test]
@@ -88,7 +88,7 @@ public sealed class LogRelayTests
         Assert.That(await first);
         await leader.StopLeadingAsync();
         Assert.That(await lines.MoveNextAsync());
-        Assert.That(TextOf(lines.Current), Does.StartWith("System ").And.Contain("broken off"));
+        Assert.That(TextOf(lines.Current), Does.StartWith("System ").And.Contain("was interrupted"));
         Assert.That(await lines.MoveNextAsync(), Is.False);
         upload.BreakOff();
     }

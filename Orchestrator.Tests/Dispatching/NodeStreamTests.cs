@@ -201,7 +201,7 @@ internal sealed class NodeStreamTests
     public async Task An_unknown_request_is_refused(CancellationToken ct)
     {
         _handler = null;
-        Assert.That((await FailureOfAsync(OpenAsync(ct)))?.Message, Does.Contain("does not support it"));
+        Assert.That((await FailureOfAsync(OpenAsync(ct)))?.Message, Does.Contain("does not support the request"));
     }
 
     [Test]

@@ -88,7 +88,7 @@ public sealed class GroupAdmissionTests
         RefusesAsync(Joiner, Request with { Address = address }, text);
 
     [Test]
-    public Task Nobody_is_not_a_member() => RefusesAsync(Joiner, Request with { MemberId = 0 }, "is nobody");
+    public Task Nobody_is_not_a_member() => RefusesAsync(Joiner, Request with { MemberId = 0 }, "0 is not a valid member ID");
 
     [Test]
     public Task Another_incarnation_is_refused() =>
@@ -107,7 +107,8 @@ public sealed class GroupAdmissionTests
     {
         var third = Host(NodeRole.Manager);
         await third.ListenAsync(port: 0);
-        await RefusesAsync(Joiner, Request with { Address = third.Address }, "answers the leader, not node");
+        await RefusesAsync(Joiner, Request with { Address = third.Address },
+            $"the leader reached node {third.NodeId} at {third.Address}, not node");
     }
 
     [Test]
@@ -116,9 +117,10 @@ public sealed class GroupAdmissionTests
         await JoinAsync(Joiner, Request);
         var third = Host(NodeRole.Manager);
         await Founder.AddRowAsync(third.NodeId);
-        await RefusesAsync(third, Request with { MemberId = 78 }, "answers the leader, not node");
-        await RefusesAsync(third, Request with { MemberId = 78, Address = Founder.Address }, "is a manager at");
-        await RefusesAsync(third, Request, "but the certificate is of");
+        await RefusesAsync(third, Request with { MemberId = 78 },
+            $"the leader reached node {Joiner.NodeId} at {Joiner.Address}, not node");
+        await RefusesAsync(third, Request with { MemberId = 78, Address = Founder.Address }, "is already a manager at");
+        await RefusesAsync(third, Request, "but the certificate belongs to");
     }
 
     [Test]
@@ -137,10 +139,10 @@ public sealed class GroupAdmissionTests
     [Test]
     public async Task Workers_nodes_that_are_to_be_workers_and_removed_nodes_are_refused()
     {
-        await RefusesAsync(Host(NodeRole.Worker), Request, "with a manager's certificate");
+        await RefusesAsync(Host(NodeRole.Worker), Request, "with a manager certificate");
         await RefusesAsync(Host(NodeRole.Manager), Request, "was removed from the cluster");
         await Founder.SetRoleAsync(Joiner.NodeId, NodeRole.Worker);
-        await RefusesAsync(Joiner, Request, "is to be a worker");
+        await RefusesAsync(Joiner, Request, "has the worker role");
     }
 
     [Test]
@@ -151,7 +153,7 @@ public sealed class GroupAdmissionTests
         await Founder.SetRoleAsync(Joiner.NodeId, NodeRole.Worker);
         var why = (await Assert.ThrowsAsync<GroupException>(() => Joiner.Client.AskAsync([Founder.Address], default)))!;
         Assert.That(why.Failure, Is.EqualTo(GroupFailure.Refused), why.Message);
-        Assert.That(why.Message, Does.Contain("is to be a worker"));
+        Assert.That(why.Message, Does.Contain("has the worker role"));
     }
 
     [Test]
@@ -162,7 +164,7 @@ public sealed class GroupAdmissionTests
             Description = new NodeDescription { DaemonVersion = "9.8.7" },
         }));
         await Eventually.True("the founder alone has the highest level", () => Founder.Store.Current.Level == Transaction.CurrentFormat);
-        await RefusesAsync(Joiner, Request with { Format = Formats.Lowest }, "install version 9.8.7");
+        await RefusesAsync(Joiner, Request with { Format = Formats.Lowest }, "install the leader's version (9.8.7)");
         await JoinAsync(Joiner, Request);
     }
 
@@ -173,7 +175,7 @@ public sealed class GroupAdmissionTests
         await Founder.SetRoleAsync(Joiner.NodeId, NodeRole.Worker);
         var removed = new MemberId(Id);
         await Eventually.True("it is removed", () => Founder.Node.Status.Removed.Contains(removed));
-        var why = await RefusesAsync(Host(NodeRole.Worker), Request, "must come back as a new member");
+        var why = await RefusesAsync(Host(NodeRole.Worker), Request, "must rejoin as a new member");
         Assert.That(why.Failure, Is.EqualTo(GroupFailure.Removed));
     }
 
@@ -186,7 +188,7 @@ public sealed class GroupAdmissionTests
             var member = new Member(new MemberId((ulong)id + 100), $"n{id}", $"127.0.0.1:{id}", false);
             await new MembershipChanges(Founder.Node).AddLearnerAsync(member, default);
         }
-        await RefusesAsync(Joiner, Request, "no more than 15");
+        await RefusesAsync(Joiner, Request, "the limit is 15");
     }
 
     [Test]

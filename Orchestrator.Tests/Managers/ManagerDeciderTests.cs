@@ -47,7 +47,8 @@ public sealed class ManagerDeciderTests
     {
         var step = ManagerDecider.Next(Voters(1, 2, 3).Away(3).Demoted(2));
         Assert.That(step, Is.TypeOf<ManagerStep.Wait>().With.Property(nameof(ManagerStep.Wait.Why))
-            .Contains("node n2 stays a manager for now").And.Property(nameof(ManagerStep.Wait.Why)).Contains("Bring managers back"));
+            .Contains("node n2 stays a manager for now")
+            .And.Property(nameof(ManagerStep.Wait.Why)).Contains("Bring the unreachable managers back"));
     }
 
     [Test]

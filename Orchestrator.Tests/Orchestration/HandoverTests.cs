@@ -41,7 +41,7 @@ public sealed class HandoverTests
         plane.Settle();
         plane.Report(plane.Wanted(id).Single(), TaskState.Ready);
         plane.Settle();
-        Assert.That(new TaskMapper(plane.State).Problem(plane.Wanted(id).Single()), Does.StartWith($"waits for task old.1.{old.Id}"));
+        Assert.That(new TaskMapper(plane.State).Problem(plane.Wanted(id).Single()), Does.StartWith($"waiting for task old.1.{old.Id}"));
     }
 
     [Test]

@@ -71,7 +71,7 @@ public sealed class AffinityTests
         var placed = ids.Select(id => plane.Wanted(id).Single()).Where(task => task.NodeId is not null).ToArray();
         Assert.That(placed.Select(task => task.NodeId), Is.Unique.And.Exactly(2).Items);
         Assert.That(ids.Select(id => plane.Wanted(id).Single().Status.Error), Has.One.StartsWith(
-            "no suitable node (3 nodes not available for new tasks; affinities not satisfied on 2 nodes); tried again when a task ends or is placed"));
+            "no suitable node (3 nodes not available for new tasks; affinities not satisfied on 2 nodes); retried when a task ends or is placed"));
     }
 
     [Test]
@@ -140,9 +140,9 @@ public sealed class AffinityTests
     [TestCase("==a", "expected a key")]
     [TestCase("service==", "no value")]
     [TestCase("service==/(/", "Not enough )'s")]
-    [TestCase("service==a @", "expected a key of nodes behind @")]
+    [TestCase("service==a @", "expected a node key after @")]
     [TestCase("service==a @ node.bogus", "unknown key 'node.bogus'")]
-    [TestCase("node.labels.zone==a", "belongs in a constraint or behind @")]
+    [TestCase("node.labels.zone==a", "use it in a constraint or after @")]
     public void What_is_wrong_is_told(string text, string problem)
     {
         Assert.That(Affinity.TryParse(text, out _, out var error), Is.False);

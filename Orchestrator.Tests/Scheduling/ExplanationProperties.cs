@@ -58,7 +58,7 @@ public sealed class ExplanationProperties
         Assert.That(explanation.Fitting, Is.Zero);
         Assert.That(decision.Refused.Single(refused => refused.Task.Id == firstTask.Id).Reason, Is.EqualTo(explanation.Reason));
         Assert.That(explanation.Reason, Does.StartWith(
-            $"no suitable node ({string.Join("; ", explanation.Refusals.Select(refusals => refusals.Summary))}); tried again when "));
+            $"no suitable node ({string.Join("; ", explanation.Refusals.Select(refusals => refusals.Summary))}); retried when "));
         return null;
     }
 

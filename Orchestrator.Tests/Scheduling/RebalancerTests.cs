@@ -83,7 +83,7 @@ public sealed class RebalancerTests
         var next = PlanAll(plane, most: 3);
         Assert.That((next.UnderWay, next.Moves.Length), Is.EqualTo((2, 1)));
         Assert.That(next.Moves[0].Service.Spec.Name, Is.EqualTo("api"));
-        Assert.That(next.LeftAlone.Single().Why, Is.EqualTo("tasks of it are being moved"));
+        Assert.That(next.LeftAlone.Single().Why, Is.EqualTo("some tasks are being moved"));
         Assert.That(PlanAll(plane, most: 2).Moves, Is.Empty);
     }
 
@@ -94,10 +94,10 @@ public sealed class RebalancerTests
         plane.AddNode("a");
         var web = plane.AddService("web", 2);
         plane.Settle();
-        Assert.That(PlanAll(plane).LeftAlone.Single().Why, Is.EqualTo("not all of its tasks run"));
+        Assert.That(PlanAll(plane).LeftAlone.Single().Why, Is.EqualTo("not all tasks are running"));
         plane.Converge();
         plane.UpdateService(web, spec => spec, template: true);
-        Assert.That(PlanAll(plane).LeftAlone.Single(), Has.Property("Why").EqualTo("it is being updated").And.Property("Passes").True);
+        Assert.That(PlanAll(plane).LeftAlone.Single(), Has.Property("Why").EqualTo("an update is in progress").And.Property("Passes").True);
     }
 
     private static int Rebalance(ControlPlane plane, int most)

@@ -31,7 +31,7 @@ public sealed class SchedulerTests
         plane.Settle();
         Assert.That(plane.State.UsageOf(new NodeId("a")).MemoryBytes, Is.EqualTo(4096 * ControlPlane.MiB));
         var waiting = plane.Wanted(id).Single(task => task.NodeId is null);
-        Assert.That(waiting.Status.Error, Does.StartWith("no suitable node (insufficient resources on 1 node); tried again when a "));
+        Assert.That(waiting.Status.Error, Does.StartWith("no suitable node (insufficient resources on 1 node); retried when a "));
     }
 
     [Test]
@@ -39,7 +39,7 @@ public sealed class SchedulerTests
     {
         var id = plane.AddService("web", 1);
         plane.Settle();
-        Assert.That(plane.Wanted(id).Single().Status.Error, Is.EqualTo("no suitable node (the cluster has no nodes); tried again when a node joins"));
+        Assert.That(plane.Wanted(id).Single().Status.Error, Is.EqualTo("no suitable node (the cluster has no nodes); retried when a node joins"));
         plane.AddNode("a");
         plane.Settle();
         Assert.That(plane.Wanted(id).Single().NodeId, Is.EqualTo(new NodeId("a")));
@@ -57,7 +57,7 @@ public sealed class SchedulerTests
         plane.Settle();
         var waiting = plane.Wanted(id).Single();
         Assert.That(waiting.Status.Error, Is.EqualTo(
-            "no suitable node (1 node not available for new tasks); tried again when a node becomes ready"));
+            "no suitable node (1 node not available for new tasks); retried when a node becomes ready"));
         Assert.That((waiting.Status.Timestamp, waiting.Meta.UpdatedAt), Is.EqualTo((since, plane.Now)));
     }
 
@@ -93,7 +93,7 @@ public sealed class SchedulerTests
         plane.Settle();
         Assert.That(plane.Wanted(id).Where(task => task.NodeId is not null).Select(task => task.NodeId), Is.Unique);
         Assert.That(plane.Wanted(id).Single(task => task.NodeId is null).Status.Error,
-            Does.StartWith("no suitable node (host-mode port already in use on 2 nodes); tried again when a "));
+            Does.StartWith("no suitable node (host-mode port already in use on 2 nodes); retried when a "));
     }
 
     [Test]
@@ -124,7 +124,7 @@ public sealed class SchedulerTests
         var id = plane.AddService("web", 1, spec => WithReservation(spec, memory: 1L << 50));
         plane.Settle();
         Assert.That(plane.Wanted(id).Single().Status.Error,
-            Does.StartWith("no suitable node (3 nodes not available for new tasks; insufficient resources on 1 node); tried again when a "));
+            Does.StartWith("no suitable node (3 nodes not available for new tasks; insufficient resources on 1 node); retried when a "));
     }
 
     [Test]
@@ -236,7 +236,7 @@ public sealed class SchedulerTests
         plane.Settle();
         Assert.That(plane.Wanted(id).Select(task => task.NodeId?.Value), Is.EqualTo(new[] { "b", null }));
         Assert.That(plane.Wanted(id)[1].Status.Error,
-            Does.StartWith("no suitable node (missing plugin on 1 node; no free slot on 1 node); tried again when a "));
+            Does.StartWith("no suitable node (missing plugin on 1 node; no free slot on 1 node); retried when a "));
     }
 
     [Test]

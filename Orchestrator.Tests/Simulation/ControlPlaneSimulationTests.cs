@@ -169,7 +169,7 @@ public sealed class ControlPlaneSimulationTests
                 Assert.That(NetworkLedger.Addresses(plane.State).Count(address => address.StartsWith("10.7.0.", StringComparison.Ordinal)),
                     Is.EqualTo(13), $"seed {seed}: the network is full");
             else
-                Assert.That(error, Does.Contain("insufficient resources").Or.Contain("asked memory"), $"seed {seed}");
+                Assert.That(error, Does.Contain("insufficient resources").Or.Contain("requires memory"), $"seed {seed}");
         Assert.That(running.Concat(waiting).Select(task => task.Place).Distinct().Count(), Is.EqualTo(
             service.Spec.Mode.IsPerNode ? plane.State.Nodes.Count : (int)service.Spec.Mode.Replicas), $"seed {seed}");
     }

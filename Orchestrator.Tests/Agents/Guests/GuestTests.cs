@@ -89,8 +89,8 @@ public sealed class GuestTests : IAsyncDisposable
     }
 
     [TestCase("e2", GuestAnswer.NotAttachable)]
-    [TestCase("e3", "none of the cluster's")]
-    [TestCase("e9", "none of the cluster's")]
+    [TestCase("e3", "does not belong to the cluster")]
+    [TestCase("e9", "does not belong to the cluster")]
     public async Task Who_may_not_join_is_told_why(string network, string reason)
     {
         Know();
@@ -120,7 +120,7 @@ public sealed class GuestTests : IAsyncDisposable
         };
         Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("network shop has no address left"));
         _manager.Other = static context => context.Response.WriteAsync("<html>");
-        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("does not answer as a manager"));
+        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("did not respond like a manager"));
     }
 
     [Test]
@@ -136,7 +136,7 @@ public sealed class GuestTests : IAsyncDisposable
         var answer = AskAsync("""{"Join":"abc","Network":"e1"}""");
         await isAsked.Task;
         _clock.Advance(TimeSpan.FromSeconds(8));
-        Assert.That(await answer, Does.Contain("no manager has answered in 8 s"));
+        Assert.That(await answer, Does.Contain("no manager responded within 8 s"));
     }
 
     [Test]

@@ -56,17 +56,17 @@ internal sealed class TemplateExpanderTests
     public void The_slot_of_a_global_task_is_empty() =>
         Assert.That(TemplateExpander.Expand("[{{.Task.Slot}}]", Context with { Slot = 0 }), Is.EqualTo("[]"));
 
-    [TestCase("{{.Service.Nam}}", "\".Service.Nam\" is not a field", 2)]
+    [TestCase("{{.Service.Nam}}", "\".Service.Nam\" is not a template field", 2)]
     [TestCase("x {{.Node.Platform}}", "use .Node.Platform.Architecture, .Node.Platform.OS", 4)]
-    [TestCase("{{.}}", "is not a field", 2)]
-    [TestCase("{{env \"X\"}}", "\"env\" is not a function", 2)]
-    [TestCase("{{if .Task.Slot}}x", "has no end", 0)]
+    [TestCase("{{.}}", "is not a template field", 2)]
+    [TestCase("{{env \"X\"}}", "\"env\" is not a supported template function", 2)]
+    [TestCase("{{if .Task.Slot}}x", "the condition is not closed", 0)]
     [TestCase("a{{end}}", "there is no if before this end", 1)]
-    [TestCase("{{if .Task.Slot}}x{{else}}y{{else}}z{{end}}", "has one else", 27)]
+    [TestCase("{{if .Task.Slot}}x{{else}}y{{else}}z{{end}}", "can have only one else", 27)]
     [TestCase("{{if}}x{{end}}", "is missing here", 4)]
     [TestCase("{{if .Task.Slot}}x{{end .Task.Slot}}", "nothing can follow end", 24)]
-    [TestCase("{{if eq .Task.Slot}}x{{end}}", "eq compares two texts", 5)]
-    [TestCase("{{range .Service.Labels}}x{{end}}", "\"range\" is not a function", 2)]
+    [TestCase("{{if eq .Task.Slot}}x{{end}}", "eq compares two strings", 5)]
+    [TestCase("{{range .Service.Labels}}x{{end}}", "\"range\" is not a supported template function", 2)]
     [TestCase("ab{{.Task.ID", "}} is missing", 2)]
     [TestCase("{{}}", "is missing here", 2)]
     [TestCase("{{.Task.ID .Task.Name}}", "takes no arguments", 2)]
@@ -75,14 +75,14 @@ internal sealed class TemplateExpanderTests
     [TestCase("{{join}}", "join takes", 2)]
     [TestCase("{{join \"-\" .Service.Labels}}", "join takes", 2)]
     [TestCase("{{(.Task.ID}}", "parenthesis is not closed", 2)]
-    [TestCase("{{\"abc}}", "quoted text is not closed", 2)]
-    [TestCase("{{\"\\q\"}}", "is not an escape", 3)]
+    [TestCase("{{\"abc}}", "quoted string is not closed", 2)]
+    [TestCase("{{\"\\q\"}}", "is not a valid escape", 3)]
     [TestCase("{{/* x }}", "*/ is missing", 0)]
     [TestCase("{{/* x */ .Task.ID}}", "must fill", 9)]
     [TestCase("{{/* x */ }}", "must fill", 9)]
-    [TestCase("{{\"a\nb\"}}", "quoted text is not closed", 2)]
+    [TestCase("{{\"a\nb\"}}", "quoted string is not closed", 2)]
     [TestCase("{{.Task.ID}} {{$x}}", "\"$x\" is not expected", 15)]
-    [TestCase("{{.Service.Labels.a.b}}", "is not a field", 2)]
+    [TestCase("{{.Service.Labels.a.b}}", "is not a template field", 2)]
     public void A_wrong_template_says_what_and_where(string text, string problem, int position)
     {
         Assert.That(TemplateExpander.Validate(text), Does.Contain(problem).And.EndsWith($"(at character {position + 1})"));
@@ -109,7 +109,7 @@ internal sealed class TemplateExpanderTests
 
     [Test]
     public void A_deep_template_is_refused_and_does_not_end_the_process() => Assert.That(
-        TemplateExpander.Validate("{{" + new string('(', 100_000) + "}}"), Does.Contain("more than 16 parentheses"));
+        TemplateExpander.Validate("{{" + new string('(', 100_000) + "}}"), Does.Contain("more than 16 nested parentheses"));
 
     [Test]
     public void A_spec_is_expanded_where_docker_does_and_nowhere_else()
@@ -154,7 +154,7 @@ internal sealed class TemplateExpanderTests
     [Test]
     public void The_setting_with_the_wrong_template_is_named() => Assert.That(
         TemplateExpander.Validate(new ContainerSpec { Image = "x", Env = ["OK=1", "BAD={{.X}}"] }),
-        Does.StartWith("environment variable BAD: \".X\" is not a field"));
+        Does.StartWith("environment variable BAD: \".X\" is not a template field"));
 
     [Test]
     public void No_text_makes_validation_throw() => Prop.ForAll<string?>(text =>
