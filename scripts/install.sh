@@ -11,9 +11,9 @@ unit_name=swarmnet.service
 
 usage() {
     cat <<TEXT
-usage: install.sh [--no-start] [BINARY]   install or upgrade: BINARY is the published file "swarmnet"; without it the
-                                          one beside this script, or else one that is built from these sources
-       install.sh --uninstall [--purge]   remove the service and the binary; --purge: and all data of this node
+usage: install.sh [--no-start] [BINARY]   Install or upgrade swarmnet. BINARY is a published "swarmnet" executable.
+                                          Default: the binary next to this script, or else a build from source.
+       install.sh --uninstall [--purge]   Remove the service and the binary. --purge also deletes this node's data.
 TEXT
 }
 
@@ -58,10 +58,10 @@ find_binary() {
         binary_path=$here/swarmnet
         return 0
     fi
-    [ -x "$here/publish.sh" ] || { usage >&2; fail "which binary?"; }
-    command -v dotnet >/dev/null 2>&1 || fail "building takes the .NET 10 SDK, and there is no dotnet here: install it
-(https://dotnet.microsoft.com/download), or name a binary that was built elsewhere"
-    "$here/publish.sh" || fail "it could not be built"
+    [ -x "$here/publish.sh" ] || { usage >&2; fail "no binary found: specify BINARY"; }
+    command -v dotnet >/dev/null 2>&1 || fail "building requires the .NET 10 SDK, but dotnet was not found: install the SDK
+(https://dotnet.microsoft.com/download), or specify a binary that was built elsewhere"
+    "$here/publish.sh" || fail "the build failed"
     binary_path=$here/../artifacts/swarmnet/swarmnet
 }
 
@@ -83,17 +83,17 @@ keep_output() { # keep_output FILE COMMAND...: what the command prints
     if text=$("$bin_dir/swarmnet" "$@" 2>/dev/null) && mkdir -p "$(dirname "$target")" 2>/dev/null; then
         printf '%s\n' "$text" 2>/dev/null >"$target" && return 0
     fi
-    echo "install.sh: without $target" >&2
+    echo "install.sh: warning: could not install $target" >&2
 }
 
 install_all() {
     binary=$1
     unit=$here/systemd/$unit_name
-    [ -f "$binary" ] || fail "there is no file $binary; make it first: scripts/publish.sh"
-    [ -r "$unit" ] || fail "there is no unit file $unit next to this script"
+    [ -f "$binary" ] || fail "$binary does not exist; build it with scripts/publish.sh"
+    [ -r "$unit" ] || fail "cannot read the unit file $unit"
     chmod +x "$binary" 2>/dev/null || true
     # Not --version: that asks the daemon too, which a new host does not have.
-    "$binary" --help >/dev/null 2>&1 || fail "$binary does not run on this host: made for another architecture, or for a newer C library? For older hosts: scripts/publish.sh --managed"
+    "$binary" --help >/dev/null 2>&1 || fail "$binary does not run on this host: it may be built for another architecture or a newer C library. For older hosts, use scripts/publish.sh --managed"
 
     mkdir -p "$bin_dir" "$unit_dir"
     place "$binary" "$bin_dir/swarmnet" 0755
@@ -102,7 +102,7 @@ install_all() {
     echo "installed $bin_dir/swarmnet and $unit_dir/$unit_name"
     reload
     if ! has_systemd; then
-        echo "systemd does not run here: start it yourself with: $bin_dir/swarmnet daemon"
+        echo "systemd is not running on this host; start the daemon manually: $bin_dir/swarmnet daemon"
         return 0
     fi
     systemctl enable --quiet "$unit_name"
@@ -110,7 +110,7 @@ install_all() {
         return 0
     fi
     systemctl restart "$unit_name" || fail "the service did not start; see: journalctl -u $unit_name -n 50"
-    echo "swarmnet runs; see: systemctl status swarmnet"
+    echo "swarmnet is running; see: systemctl status swarmnet"
 }
 
 uninstall_all() {
@@ -146,7 +146,7 @@ while [ $# -gt 0 ]; do
             ;;
         -*) usage >&2; fail "unknown option $1" ;;
         *)
-            [ -z "$binary_path" ] || fail "one binary is enough: $1"
+            [ -z "$binary_path" ] || fail "only one binary can be specified; unexpected argument: $1"
             binary_path=$1
             ;;
     esac
@@ -154,11 +154,11 @@ while [ $# -gt 0 ]; do
 done
 
 if [ "$action" = uninstall ]; then
-    [ -z "$binary_path" ] || fail "--uninstall takes no binary"
+    [ -z "$binary_path" ] || fail "--uninstall does not accept a binary"
     require_root --uninstall
     uninstall_all
 else
-    [ "$purge" = no ] || fail "--purge goes with --uninstall only"
+    [ "$purge" = no ] || fail "--purge requires --uninstall"
     require_root "$binary_path"
     [ -n "$binary_path" ] || find_binary
     install_all "$binary_path"
