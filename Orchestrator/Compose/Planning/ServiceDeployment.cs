@@ -21,7 +21,7 @@ internal sealed class ServiceDeployment(Section service)
     public ServiceModeDto Mode()
     {
         var mode = _deploy.Word("mode", ModeNames.All) ?? ModeNames.Replicated;
-        var replicas = _deploy.Count("replicas") ?? service.Count("scale");
+        var replicas = Either(_deploy.Count("replicas"), "replicas", service.Count, "scale");
         if (replicas is not null && mode is ModeNames.Global or ModeNames.GlobalJob)
             _deploy.Error("replicas", $"mode {mode} runs one task on every node: remove replicas");
         return mode switch
@@ -91,15 +91,18 @@ internal sealed class ServiceDeployment(Section service)
         var (most, least) = (resources?.Part("limits"), resources?.Part("reservations"));
         var limits = new ResourceLimitsDto
         {
-            NanoCpus = most?.Cpus("cpus") ?? service.Cpus("cpus") ?? 0,
-            MemoryBytes = most?.Bytes("memory") ?? service.Bytes("mem_limit") ?? 0,
-            Pids = most?.Whole("pids", least: -1) ?? service.Whole("pids_limit", least: -1) ?? 0,
+            NanoCpus = Either(most?.Cpus("cpus"), "resources.limits.cpus", service.Cpus, "cpus") ?? 0,
+            MemoryBytes = Either(most?.Bytes("memory"), "resources.limits.memory", service.Bytes, "mem_limit") ?? 0,
+            Pids = Either(
+                most?.Whole("pids", least: -1), "resources.limits.pids", key => service.Whole(key, least: -1),
+                "pids_limit") ?? 0,
         };
         limits.Pids = Math.Max(0, limits.Pids);
         var reservations = new NodeResourcesDto
         {
             NanoCpus = least?.Cpus("cpus") ?? 0,
-            MemoryBytes = least?.Bytes("memory") ?? service.Bytes("mem_reservation") ?? 0,
+            MemoryBytes = Either(
+                least?.Bytes("memory"), "resources.reservations.memory", service.Bytes, "mem_reservation") ?? 0,
             GenericResources = least is null ? null : Generic(least),
         };
         least?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
@@ -171,4 +174,13 @@ internal sealed class ServiceDeployment(Section service)
     };
 
     private readonly record struct SimpleRestart(string Condition, ulong? Attempts);
+
+    /// <summary>A setting that both <c>deploy</c> and the service itself can have. They must agree.</summary>
+    private T? Either<T>(T? deployed, string deployPath, Func<string, T?> read, string key) where T : struct
+    {
+        var own = read(key);
+        if (deployed is not null && own is not null && !deployed.Equals(own))
+            service.Error(key, $"differs from deploy.{deployPath}: remove one of the two");
+        return deployed ?? own;
+    }
 }
