@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Globalization;
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Syntax;
@@ -28,6 +29,9 @@ internal sealed class Invocation(
     public IReadOnlyList<string> Arguments => parsed.GetValue<string[]>(CliCommand.ArgumentsName) ?? [];
 
     public bool Has(string flag) => parsed.GetResult(flag) is { } result && result.Tokens.Count > 0;
+
+    /// <summary>Unlike <see cref="Has"/>, also true for a switch.</summary>
+    public bool IsGiven(string flag) => parsed.GetResult(flag) is OptionResult { Implicit: false };
 
     public bool IsOn(string flag) => parsed.GetValue<bool>(flag);
 

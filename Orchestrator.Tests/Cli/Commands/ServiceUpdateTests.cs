@@ -83,6 +83,17 @@ public sealed class ServiceUpdateTests
         Assert.That(request.Query, Does.Contain("rollback=previous"));
     }
 
+    [Test]
+    public async Task A_rollback_warns_of_flags_that_it_ignores()
+    {
+        await using var daemon = await FakeDaemon.StartAsync();
+        daemon.On("GET /services/web", Before).On("POST /services/svc1/update", """{"Warnings":null}""");
+        var outcome = await CliRun.RunAsync(
+            daemon, ["service", "update", "-d", "--rollback", "--force", "--env-add", "A=1", "web"]);
+        Assert.That(outcome.Error, Is.EqualTo(
+            "Warning: --force has no effect with --rollback\nWarning: --env-add has no effect with --rollback\n"));
+    }
+
     private static async Task<SeenRequest> RequestAsync(string[] args)
     {
         await using var daemon = await FakeDaemon.StartAsync();

@@ -34,6 +34,10 @@ internal static class ServiceUpdate
         if (rollback && run.IsOn("--dry-run"))
             throw CliException.Usage("--dry-run and --rollback are mutually exclusive", null,
                 $"See: swarmnet service history {name}");
+        if (rollback)
+            foreach (var flag in SpecBuilder.UpdateOptions().Select(option => option.Name))
+                if (flag != "--rollback" && run.IsGiven(flag))
+                    run.Error.WriteLine($"Warning: {flag} has no effect with --rollback");
         string? auth = null;
         if (!rollback)
         {
