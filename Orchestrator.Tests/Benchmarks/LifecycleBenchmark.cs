@@ -8,12 +8,14 @@ namespace Orchestrator.Tests.Benchmarks;
 /// <summary>
 /// Thirty tasks on three real engines: all replaced by a rolling update, ten at a time, and all running again after a host
 /// was lost. The engines' own Swarm mode does the same on the same hosts, with the same settings: no pulls, 1 s heartbeats
-/// and no restart delay.
+/// and no restart delay. The loss of a host is then measured again with each side's defaults.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class LifecycleBenchmark
 {
     private const int Hosts = 3;
+    private const int Parallelism = 10;
+    private const string Script = "trap 'exit 0' TERM; sleep 36000 & wait";
     private static readonly int Replicas = BenchmarkSize.Of(30, smoke: 3);
     private static readonly int Rounds = BenchmarkSize.Of(3, smoke: 1);
 
@@ -45,10 +47,14 @@ internal sealed class LifecycleBenchmark
     public async Task Updates_and_lost_hosts()
     {
         (await _cluster.Manager.SwarmnetAsync(["update", .. Heartbeat])).Succeeded();
+        Figures.Report("lifecycle.floor.update_s", await BareUpdateAsync(), "s");
         await MeasureAsync("lifecycle", _cluster.Api);
+        await MeasureDefaultsAsync("lifecycle", _cluster.Api);
         await SwarmMode.StartAsync(Lab, Hosts, Heartbeat);
         using var engine = new ApiSocket(Lab.Socket(1));
         await MeasureAsync("lifecycle.swarm", engine);
+        await Lab.DockerAsync(1, "swarm", "update", "--dispatcher-heartbeat", "5s"); // Its default; ours is 1 s.
+        await MeasureDefaultsAsync("lifecycle.swarm", engine);
     }
 
     private async Task MeasureAsync(string figures, ApiSocket api)
@@ -65,12 +71,64 @@ internal sealed class LifecycleBenchmark
             updates.Add(Stopwatch.GetElapsedTime(start).TotalSeconds);
         }
         Figures.Report($"{figures}.update_s", Figures.Median(updates), "s");
+        await LoseHostAsync($"{figures}.host_lost_s", api);
+    }
+
+    private async Task MeasureDefaultsAsync(string figures, ApiSocket api)
+    {
+        await Eventually.Get("ready nodes", () => api.ReadAsync("/nodes"),
+            nodes => nodes.AsArray().All(node => (string?)node!["Status"]!["State"] == "ready"));
+        var service = Service();
+        service["TaskTemplate"]!.AsObject().Remove("RestartPolicy");
+        await api.CreateAsync(service);
+        await api.WaitRunningAsync("web", Replicas);
+        await LoseHostAsync($"{figures}.defaults.host_lost_s", api);
+    }
+
+    /// <summary>
+    /// The floor: ten clients replace the same containers on the bare engines. Each creates the new container while the old
+    /// one stops, and then starts it.
+    /// </summary>
+    private async Task<double> BareUpdateAsync()
+    {
+        ApiSocket[] engines = [.. Enumerable.Range(1, Hosts).Select(host => new ApiSocket(Lab.Socket(host)))];
+        var seconds = new List<double>();
+        for (var round = 0; round <= Rounds; round++)
+        {
+            var start = Stopwatch.GetTimestamp();
+            await EachSlotAsync(async (engine, slot) =>
+            {
+                var stop = round == 0 ? null : engine.PostAsync($"/containers/bare-{slot}-{round - 1}/stop", null);
+                (await engine.PostAsync($"/containers/create?name=bare-{slot}-{round}", new JsonObject
+                {
+                    ["Image"] = "busybox:local", ["Cmd"] = new JsonArray("sh", "-c", Script),
+                })).Succeeded();
+                if (stop is not null)
+                    (await stop).Succeeded();
+                (await engine.PostAsync($"/containers/bare-{slot}-{round}/start", null)).Succeeded();
+            });
+            seconds.Add(Stopwatch.GetElapsedTime(start).TotalSeconds);
+        }
+        for (var round = 0; round <= Rounds; round++)
+            await EachSlotAsync(async (engine, slot) =>
+                (await engine.DeleteAsync($"/containers/bare-{slot}-{round}?force=true")).Succeeded());
+        Array.ForEach(engines, engine => engine.Dispose());
+        return Figures.Median(seconds.Skip(1));
+
+        Task EachSlotAsync(Func<ApiSocket, int, Task> act) => Parallel.ForAsync(
+            0, Replicas, new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
+            async (slot, _) => await act(engines[slot % Hosts], slot));
+    }
+
+    private async Task LoseHostAsync(string figure, ApiSocket api)
+    {
         var lost = (string)(await api.ReadAsync("/nodes")).AsArray()
             .Single(node => (string?)node!["Description"]!["Hostname"] == $"host{Hosts}")!["ID"]!;
+        Assert.That((await api.RunningAsync("web")).Count(task => task.NodeId == lost), Is.EqualTo(Replicas / Hosts));
         var cut = Stopwatch.GetTimestamp();
         await Lab.Cut(Hosts);
         await UntilAsync(api, task => task.NodeId != lost);
-        Figures.Report($"{figures}.host_lost_s", Stopwatch.GetElapsedTime(cut).TotalSeconds, "s");
+        Figures.Report(figure, Stopwatch.GetElapsedTime(cut).TotalSeconds, "s");
         await Lab.Heal(Hosts);
         (await api.DeleteAsync("/services/web")).Succeeded();
         await Eventually.Get("no container", _cluster.AllContainersAsync, ids => ids.IsEmpty);
@@ -85,8 +143,8 @@ internal sealed class LifecycleBenchmark
     /// <summary>It ends when it is told to: else the grace period would be what is measured.</summary>
     private static JsonObject Service()
     {
-        var service = ServiceSpecs.Service("web", Replicas, "busybox:local", "sh", "-c", "trap 'exit 0' TERM; sleep 36000 & wait");
-        service["UpdateConfig"] = new JsonObject { ["Parallelism"] = 10, ["Order"] = "stop-first", ["FailureAction"] = "pause" };
+        var service = ServiceSpecs.Service("web", Replicas, "busybox:local", "sh", "-c", Script);
+        service["UpdateConfig"] = new JsonObject { ["Parallelism"] = Parallelism, ["Order"] = "stop-first", ["FailureAction"] = "pause" };
         service["TaskTemplate"]!["RestartPolicy"] = new JsonObject { ["Condition"] = "any", ["Delay"] = 0 };
         service["Labels"] = new JsonObject { ["swarmnet.pull"] = "missing" };
         return service;

@@ -22,7 +22,7 @@ internal sealed class RaftGroupCommits
 
     private static readonly TimeSpan Turn = BenchmarkSize.Seconds(3);
 
-    private static readonly bool WithPeers = Environment.GetEnvironmentVariable("SWARMNET_BENCH_PEERS") != "0";
+    internal static readonly bool WithPeers = Environment.GetEnvironmentVariable("SWARMNET_BENCH_PEERS") != "0";
 
     [Test]
     public async Task Rates_beside_etcd_and_DotNext()

@@ -57,7 +57,10 @@ internal sealed class RaftGroupLeaderLoss
         Figures.Report("raft.leader_loss_to_write_s.max", seconds.Max(), "s");
     }
 
-    /// <summary>What a client of the API gets, with its HTTP and JSON, validation and two objects a service.</summary>
+    /// <summary>
+    /// Client against client: our API, with HTTP, JSON, validation and two objects per service, in turns with puts to etcd
+    /// over gRPC. The clients of both run in this process.
+    /// </summary>
     [Test]
     public async Task Creates_of_many_clients()
     {
@@ -66,11 +69,20 @@ internal sealed class RaftGroupLeaderLoss
         var counts = new int[Clients];
         Task CreateAsync(int client) =>
             apis[client].CreateAsync(Service($"c{client}-{counts[client]++}"));
+        await using var etcd = RaftGroupCommits.WithPeers && EtcdGroup.IsInstalled ? await EtcdGroup.StartAsync() : null;
+        Task PutAsync(int client) => etcd!.PutAsync(client, RaftGroupWriters.CommandBytes);
         await RaftGroupLoad.RunAsync(Clients, Warmup, CreateAsync);
+        if (etcd is not null)
+            await RaftGroupLoad.RunAsync(Clients, Warmup, PutAsync);
         var load = await RaftGroupLoad.RunAsync(Clients, Turn, CreateAsync);
         foreach (var api in apis)
             api.Dispose();
         Figures.Report("raft.api_creates_per_s", load.PerSecond, "1/s");
+        if (etcd is null)
+            return;
+        var puts = await RaftGroupLoad.RunAsync(Clients, Turn, PutAsync);
+        Figures.Report("raft.etcd_puts_per_s", puts.PerSecond, "1/s");
+        Figures.Report("raft.api_vs_etcd.ratio", load.PerSecond / puts.PerSecond, "");
     }
 
     /// <summary>Again and again until it is accepted.</summary>
