@@ -120,7 +120,7 @@ public sealed class GuestTests : IAsyncDisposable
         };
         Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("network shop has no address left"));
         _manager.Other = static context => context.Response.WriteAsync("<html>");
-        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("did not respond like a manager"));
+        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("did not respond as a manager"));
     }
 
     [Test]

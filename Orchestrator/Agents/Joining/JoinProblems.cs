@@ -21,7 +21,7 @@ internal static class JoinProblems
             + "the port and the firewalls between the hosts",
             error),
         HttpRequestException or IOException or InvalidDataException => new JoinException(
-            JoinFailure.NotAManager, $"the server at {manager} did not respond like a manager: {error.Message}", error),
+            JoinFailure.NotAManager, $"the server at {manager} did not respond as a manager: {error.Message}", error),
         _ => null,
     };
 

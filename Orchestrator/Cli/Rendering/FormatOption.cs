@@ -41,7 +41,7 @@ internal static class FormatOption
         var line = text.Replace('\t', ' ').Replace('\n', ' ');
         var pointer = new string(' ', Math.Clamp(error.Position, 0, line.Length));
         return CliException.Usage(
-            $"bad --format: {error.Problem}",
+            $"invalid --format: {error.Problem}",
             $"{line}\n{pointer}^ here (character {error.Position + 1})",
             "See all fields of a row: --format json");
     }

@@ -77,7 +77,7 @@ internal static class NetworkCreate
         }
         catch (FormatException e)
         {
-            throw CliException.Usage($"bad {e.Message}", "in \"swarmnet network create\"");
+            throw CliException.Usage($"invalid {e.Message}", "in \"swarmnet network create\"");
         }
     }
 }
