@@ -17,6 +17,15 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
+    public void A_ping_and_its_timeout_fit_into_one_heartbeat_period()
+    {
+        var roster = new ManagerRoster(["a:1"]);
+        roster.Learn(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(5) });
+
+        Assert.That(roster.PingInterval, Is.EqualTo(TimeSpan.FromSeconds(2.5)));
+    }
+
+    [Test]
     public void No_delay_is_longer_than_a_heartbeat_so_that_a_manager_that_is_back_hears_of_its_nodes_in_time()
     {
         var roster = new ManagerRoster(["a:1"]);

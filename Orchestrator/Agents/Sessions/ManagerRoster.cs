@@ -44,6 +44,9 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// <summary>All that are known, the one to try next first.</summary>
     public ImmutableArray<string> Known => [.. Volatile.Read(ref _order)];
 
+    /// <summary>A frozen manager is noticed after two of these, before its nodes miss their heartbeats.</summary>
+    public TimeSpan PingInterval => Settings.HeartbeatPeriod / 2;
+
     /// <summary>How long to try to connect to the current one; longer from round to round.</summary>
     public TimeSpan ConnectLimit =>
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : Patience.Delay(_failures / _order.Count + 1, 0);

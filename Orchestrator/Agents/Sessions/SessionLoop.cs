@@ -128,8 +128,7 @@ internal sealed partial class SessionLoop : IDisposable
 
     private async Task RunSessionAsync(string manager, CancellationToken ct)
     {
-        // A manager that is lost without a word is noticed after two pings: well before its nodes count as silent.
-        var ping = _context.Roster.Settings.HeartbeatPeriod / 2;
+        var ping = _context.Roster.PingInterval;
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var session = new AgentSession(_agent, _context, new LogStreams(_agent, _runners), ping);
         Volatile.Write(ref _session, session);
