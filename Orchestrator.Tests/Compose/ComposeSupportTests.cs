@@ -109,7 +109,7 @@ public sealed class ComposeSupportTests
     private static IEnumerable<string> NestedPaths(SampleSection section, string key) =>
         Matches(section, key, UnknownKey).Select(PathOf).Where(path => path.Split('.').Contains(key));
 
-    private static IEnumerable<(string Subject, Verdict Verdict)> Classify(SampleSection section, string key)
+    private static (string Subject, Verdict Verdict)[] Classify(SampleSection section, string key)
     {
         var samples = section.Samples.Where(entry => KeyOf(entry) == key)
             .Select(entry => (Subject: entry, Verdict: Observe(section, entry))).ToArray();

@@ -77,7 +77,7 @@ http {
     include /etc/nginx/conf.d/*.conf;
 }
 CONF
-echo 'server { listen 80; return 200 "Welcome to nginx!\n"; }' >"$files/etc/nginx/conf.d/default.conf"
+echo 'server { listen 80; return 200 "Welcome to nginx!"; }' >"$files/etc/nginx/conf.d/default.conf"
 end_image nginx:1.26 '{"Cmd":["nginx","-g","daemon off;"],"StopSignal":"SIGQUIT","ExposedPorts":{"80/tcp":{}}}'
 
 (IFS=,; echo "[${manifest[*]}]") >"$work/archive/manifest.json"
