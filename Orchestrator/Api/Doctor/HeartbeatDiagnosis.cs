@@ -18,7 +18,7 @@ internal static class HeartbeatDiagnosis
         var now = SilenceLimits.Of(cluster.Spec, nodes: 0).Down;
         var then = Defaults.NewHeartbeatPeriod * Defaults.HeartbeatGrace;
         yield return new Finding(Severity.Warn, "heartbeat",
-            $"a failed node is detected after {now.TotalSeconds:0} s, as in clusters created by earlier versions",
+            $"a failed node is detected after {now.TotalSeconds:0} s, the default of earlier versions",
             $"its tasks are unavailable for that long; new clusters detect a failure after {then.TotalSeconds:0} s",
             $"swarmnet update --dispatcher-heartbeat {Text(Defaults.NewHeartbeatPeriod)}, or to keep the current "
             + $"timeout: swarmnet update --down-after {Text(now)}");
