@@ -15,7 +15,8 @@
 # raft: three managers as three processes. Its commits are proposed in the leader's process, without the API; etcd's
 # beside it come over gRPC from another process (a Debian package, installed when this runs as root; else its figures
 # are left out), and those of three members of the package DotNext.Net.Cluster, as ours, from its leader's process. What
-# clients of our API get is raft.api_creates_per_s: HTTP, JSON, validation, two objects a create.
+# clients of our API get is raft.api_creates_per_s: HTTP, JSON, validation, two objects a create. raft.etcd_puts_per_s
+# is its counterpart: client against client.
 # SWARMNET_BENCH_PEERS=0 leaves out etcd and DotNext.
 #
 # fleet: three managers as three processes, and simulated nodes in another one. First 1000 nodes with 50,000 tasks that are

@@ -71,18 +71,18 @@ internal sealed class LifecycleBenchmark
             updates.Add(Stopwatch.GetElapsedTime(start).TotalSeconds);
         }
         Figures.Report($"{figures}.update_s", Figures.Median(updates), "s");
-        await LoseHostAsync($"{figures}.host_lost_s", api);
+        await RemoveAsync(api);
+        var losses = new List<double>();
+        for (var round = 1; round <= Rounds; round++)
+            losses.Add(await LoseHostAsync(api, Service()));
+        Figures.Report($"{figures}.host_lost_s", Figures.Median(losses), "s");
     }
 
     private async Task MeasureDefaultsAsync(string figures, ApiSocket api)
     {
-        await Eventually.Get("ready nodes", () => api.ReadAsync("/nodes"),
-            nodes => nodes.AsArray().All(node => (string?)node!["Status"]!["State"] == "ready"));
         var service = Service();
         service["TaskTemplate"]!.AsObject().Remove("RestartPolicy");
-        await api.CreateAsync(service);
-        await api.WaitRunningAsync("web", Replicas);
-        await LoseHostAsync($"{figures}.defaults.host_lost_s", api);
+        Figures.Report($"{figures}.defaults.host_lost_s", await LoseHostAsync(api, service), "s");
     }
 
     /// <summary>
@@ -120,16 +120,28 @@ internal sealed class LifecycleBenchmark
             async (slot, _) => await act(engines[slot % Hosts], slot));
     }
 
-    private async Task LoseHostAsync(string figure, ApiSocket api)
+    /// <summary>A new service each time, so that the host always has a third of the tasks.</summary>
+    /// <returns>seconds until all tasks run on the other hosts</returns>
+    private async Task<double> LoseHostAsync(ApiSocket api, JsonObject service)
     {
+        await Eventually.Get("ready nodes", () => api.ReadAsync("/nodes"),
+            nodes => nodes.AsArray().All(node => (string?)node!["Status"]!["State"] == "ready"));
+        await api.CreateAsync(service);
+        await api.WaitRunningAsync("web", Replicas);
         var lost = (string)(await api.ReadAsync("/nodes")).AsArray()
             .Single(node => (string?)node!["Description"]!["Hostname"] == $"host{Hosts}")!["ID"]!;
         Assert.That((await api.RunningAsync("web")).Count(task => task.NodeId == lost), Is.EqualTo(Replicas / Hosts));
         var cut = Stopwatch.GetTimestamp();
         await Lab.Cut(Hosts);
         await UntilAsync(api, task => task.NodeId != lost);
-        Figures.Report(figure, Stopwatch.GetElapsedTime(cut).TotalSeconds, "s");
+        var seconds = Stopwatch.GetElapsedTime(cut).TotalSeconds;
         await Lab.Heal(Hosts);
+        await RemoveAsync(api);
+        return seconds;
+    }
+
+    private async Task RemoveAsync(ApiSocket api)
+    {
         (await api.DeleteAsync("/services/web")).Succeeded();
         await Eventually.Get("no container", _cluster.AllContainersAsync, ids => ids.IsEmpty);
     }
