@@ -13,6 +13,16 @@ internal sealed partial class TutorialTests
 {
     private static readonly int[] Hosts = [1, 2, 3];
 
+    /// <summary>Read-only commands whose result takes a moment to appear. They are repeated until the output matches.</summary>
+    private static readonly Dictionary<string, string> Observations = new()
+    {
+        ["swarmnet node ls"] = "(?s)^(?=.*Leader).*Ready.*Ready.*Ready",
+        ["swarmnet stack services app"] = "(?s)app_db [^\n]* 1/1.*app_writer [^\n]* 3/3",
+        ["swarmnet volume ls"] = "app_data .*host[123]",
+        ["docker exec $(docker ps -qf name=app_writer) wc -l /ledger/acknowledged"] = "^[1-9]",
+        ["curl http://127.0.0.1:8080/"] = "nginx",
+    };
+
     private readonly List<DaemonProcess> _daemons = [];
     private readonly Dictionary<string, string> _outputs = [];
     private Lab? _lab;
@@ -41,20 +51,16 @@ internal sealed partial class TutorialTests
             var (host, written) = (int.Parse(line.Groups["host"].Value, null), line.Groups["command"].Value);
             var command = written.Replace("192.168.1.10", lab.Address(1))
                 .Replace("TOKEN", _outputs.GetValueOrDefault("swarmnet join-token --quiet manager"));
-            // The tutorial says that the file which this command reads takes a few seconds to appear.
-            var result = command.StartsWith("docker exec", StringComparison.Ordinal)
-                ? await Eventually.Get(command, () => RunAsync(lab, host, command), seen => seen.ExitCode == 0)
+            var result = Observations.TryGetValue(written, out var expected)
+                ? await Eventually.Get(command, () => RunAsync(lab, host, command), seen => Regex.IsMatch(seen.Output, expected))
                 : await RunAsync(lab, host, command);
             await TestContext.Out.WriteLineAsync($"host{host}# {written}\n{result}");
             _outputs[written] = result.Succeeded();
         }
 
-        Assert.That(_outputs["swarmnet node ls"], Does.Match("(?s)Ready.*Ready.*Ready").And.Contain("Leader"));
-        Assert.That(_outputs["swarmnet stack services app"], Does.Match("app_db .* 1/1").And.Match("app_writer .* 3/3"));
-        Assert.That(_outputs["swarmnet volume ls"], Does.Match("app_data .*host[123]"));
+        Assert.That(_outputs.Keys, Is.SupersetOf(Observations.Keys));
         Assert.That(HostName().Matches(_outputs["swarmnet service ps app_db"]).Select(name => name.Value).ToArray(),
             Has.Length.EqualTo(2).And.All.EqualTo(HostName().Match(_outputs["swarmnet service ps app_db"]).Value));
-        Assert.That(_outputs["curl http://127.0.0.1:8080/"], Does.Contain("nginx"));
         foreach (var host in Hosts)
             await Eventually.Get($"no volume on host{host}",
                 () => lab.DockerAsync(host, "volume", "ls", "-qf", "name=app_"), volumes => volumes.Length == 0);
