@@ -42,6 +42,12 @@ internal sealed class HookReceiver : IAsyncDisposable
     /// <summary>Connections break without an answer.</summary>
     public bool IsDown { get; set; }
 
+    /// <summary>The id of the event whose arrival ends the outage.</summary>
+    public string? RecoversAt { get; set; }
+
+    /// <summary>The id of the first event that arrived during an outage.</summary>
+    public string? FirstMissed { get; private set; }
+
     /// <summary>What an event is answered with; null: 204.</summary>
     public Func<ReceivedEvent, int?>? Answer { get; set; }
 
@@ -63,6 +69,11 @@ internal sealed class HookReceiver : IAsyncDisposable
     private async Task TakeAsync(HttpContext http)
     {
         Interlocked.Increment(ref _tries);
+        var id = http.Request.Headers["webhook-id"].ToString();
+        if (id == RecoversAt)
+            IsDown = false;
+        if (IsDown)
+            FirstMissed ??= id;
         if (IsDown || Interlocked.Exchange(ref _breaks, 0) > 0)
         {
             http.Abort();

@@ -63,6 +63,46 @@ public sealed class HookPlanTests
     }
 
     [Test]
+    public void The_backlog_keeps_its_order_whenever_an_outage_ends([Range(1, 40)] int attempts)
+    {
+        Happen("a", "b", "a", "c");
+        answer = _ => Away;
+        for (Run(); attempts > 1; attempts--, Run())
+            now = wakeAt!.Value;
+        answer = _ => Taken;
+        now = wakeAt!.Value;
+        Assert.That(Run(), Is.EqualTo("1-0 2-0 3-0 4-0"));
+    }
+
+    [Test]
+    public void A_new_event_does_not_overtake_the_backlog_of_an_outage()
+    {
+        Happen("a");
+        answer = _ => Away;
+        Run();
+        RunLater();
+        RunLater();
+        answer = _ => Taken;
+        Happen("b");
+        Assert.That(Run(), Is.EqualTo("1-0 2-0"));
+    }
+
+    [Test]
+    public void Nothing_is_sent_before_the_time_in_Retry_After()
+    {
+        Happen("a", "b");
+        var requests = new List<double>();
+        answer = _ =>
+        {
+            requests.Add((now - Start).TotalSeconds);
+            return Refused with { Pause = TimeSpan.FromSeconds(90) };
+        };
+        for (Run(); now - Start < TimeSpan.FromSeconds(360); Run())
+            now = wakeAt!.Value;
+        Assert.That(requests.Distinct(), Is.EqualTo(new[] { 0, 90, 180, 270, 360 }));
+    }
+
+    [Test]
     public void An_event_that_is_refused_alone_holds_up_its_own_object_only()
     {
         Happen("bad", "a", "bad", "b");
@@ -92,7 +132,7 @@ public sealed class HookPlanTests
         RunLater();
         Assert.That(progress.Stuck!.Tries, Is.EqualTo(3));
         Happen("a");
-        Assert.That(Run(), Is.EqualTo("2-0"), "at once, not at the next try of the other");
+        Assert.That(Run(), Is.EqualTo("1-0 2-0"), "at once, not at the next try of the other");
         Assert.That(progress.Aside, Has.Length.EqualTo(1));
     }
 
@@ -261,6 +301,7 @@ public sealed class HookPlanTests
     private string Run()
     {
         sent.Clear();
+        probing = probing with { FollowsRejection = false };
         var plan = new HookPlan(log, Fits);
         while (true)
         {

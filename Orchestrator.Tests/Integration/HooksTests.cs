@@ -48,7 +48,8 @@ internal sealed class HooksTests
         await Eventually.Get("an accepted write", () => other.Api.PostAsync("/services/create", ServiceSpecs.Web("next", 0)),
             answer => answer.Status == 201);
         await CreateAsync(other, "later", 5);
-        _receiver.IsDown = false;
+        // An outage that ends between a retry and the next request looks like one rejected event, which is overtaken.
+        _receiver.RecoversAt = _receiver.FirstMissed;
         await CreateAsync(other, "up", 5);
 
         await Eventually.True("the last event", () => _receiver.Events.Any(one => one.Text == "swarmnet.service.create up4"),

@@ -44,6 +44,7 @@ internal sealed class HookLine(HookContext context)
         if (_hook?.Meta.Version != stored.Meta.Version)
             (_hook, _probing, _isUnwritten) = (stored, default, false);
         _seen = state.Events;
+        _probing = _probing with { FollowsRejection = false };
         var plan = new HookPlan(state.Events, FilterOf(stored));
         var begin = context.Time.GetTimestamp();
         for (var sent = 0; ; sent++)
@@ -54,7 +55,8 @@ internal sealed class HookLine(HookContext context)
             if (step.Send is not { } send)
                 break;
             Due = context.Time.GetUtcNow();
-            if (sent == MostInATurn || context.Time.GetElapsedTime(begin) > LongestTurn)
+            var isOver = sent >= MostInATurn || context.Time.GetElapsedTime(begin) > LongestTurn;
+            if (isOver && send.Reason != HookReason.Probe) // a probe belongs to the retry before it
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
         }

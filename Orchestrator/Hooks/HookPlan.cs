@@ -36,11 +36,24 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     /// <summary>Shorter than those of one event: all others wait for this.</summary>
     private static readonly Backoff Pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
+    /// <summary>
+    /// The stuck event was rejected a moment ago. Only then may a probe overtake it: otherwise the first probe after
+    /// an outage would be accepted, and the receiver would get its backlog out of order.
+    /// </summary>
+    public bool FollowsRejection { get; init; }
+
+    /// <summary>The receiver sent <c>Retry-After</c>, so the stuck event is not retried early.</summary>
+    public bool IsThrottled { get; init; }
+
     public HookProbing After(HookSend send, HookAnswer answer, DateTimeOffset now) => send.Reason switch
     {
         HookReason.Next or HookReason.Probe when answer.IsTaken => default,
-        HookReason.Probe => new HookProbing(Tries + 1, now + Pauses.Delay(Tries + 1, chance: 0)),
-        HookReason.Next or HookReason.Aside or HookReason.Again => this,
+        HookReason.Next => this with { FollowsRejection = true, IsThrottled = answer.Pause > TimeSpan.Zero },
+        HookReason.Probe => this with
+        {
+            Tries = Tries + 1, NextTry = now + Pauses.Delay(Tries + 1, chance: 0), FollowsRejection = false,
+        },
+        HookReason.Aside or HookReason.Again => this with { FollowsRejection = false },
     };
 }
 
@@ -113,7 +126,12 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
             progress = progress with { Stuck = null };
         }
         else if (probing.NextTry <= now && ProbeOf(progress, probing.Tries) is { } other)
-            return Send(progress, HookReason.Probe, other);
+        {
+            if (probing.FollowsRejection)
+                return Send(progress, HookReason.Probe, other);
+            if (!probing.IsThrottled)
+                return Send(progress, HookReason.Next, log.Find(progress.Stuck!.Place)!);
+        }
         // Behind the others: each of these may cost as long as an answer is waited for.
         while (progress.Aside.FirstOrDefault(one => one.NextTry <= now) is { } due)
             if (log.Find(due.Place) is { } waiting)
