@@ -23,6 +23,9 @@ internal sealed class ApiHost : IAsyncDisposable
 
     private readonly WebApplication app;
 
+    /// <summary>Seeded, because ids decide a service's virtual address and the order of lists.</summary>
+    private readonly IdSource ids = SeededIds();
+
     private ApiHost(WebApplicationBuilder builder)
     {
         Context = new ApiContext(Node, RegistryServer.Client());
@@ -93,11 +96,21 @@ internal sealed class ApiHost : IAsyncDisposable
                 Change.Update(State.Cluster! with { LastNetwork = 1 }));
             await Proposer.ProposeAsync(new Transaction { Format = Transaction.CurrentFormat }, CancellationToken.None);
         }
-        Context.Manager = new ManagerContext(Store, Proposer, Group, Logs, TimeProvider.System, IdSource.Secure) { Stats = null! };
+        Context.Manager = new ManagerContext(Store, Proposer, Group, Logs, TimeProvider.System, ids) { Stats = null! };
         return this;
     }
 
     public static async Task<ApiHost> StartManagerAsync() => await (await StartAsync()).AsManagerAsync();
+
+    private static IdSource SeededIds()
+    {
+        var random = new Random(1);
+        return new IdSource(bytes =>
+        {
+            lock (random)
+                random.NextBytes(bytes);
+        });
+    }
 
     public static ObjectMeta Now() => ObjectMeta.New(TimeProvider.System.GetUtcNow());
 
@@ -128,7 +141,7 @@ internal sealed class ApiHost : IAsyncDisposable
     {
         var task = new ServiceTask
         {
-            Id = new TaskId(IdSource.Secure.Next()),
+            Id = new TaskId(ids.Next()),
             Meta = Now(),
             ServiceId = service.Id,
             Slot = slot,
