@@ -7,7 +7,7 @@ using Orchestrator.Security.Access;
 
 namespace Orchestrator.Tests.Api.OpenApi;
 
-/// <summary>Combines the endpoint table, <see cref="RouteTable"/> and the DTOs into an OpenAPI 3.1 document.</summary>
+/// <summary>Combines the endpoint table, <see cref="DocumentedRoutes"/> and the DTOs into an OpenAPI 3.1 document.</summary>
 internal static class OpenApiDocument
 {
     /// <summary>OpenAPI 3.1 has no keyword for JSON inside a stream or a binary body.</summary>
@@ -15,7 +15,7 @@ internal static class OpenApiDocument
 
     /// <returns>the endpoints that are not Docker's, by <see cref="RouteRow.Route"/></returns>
     public static Dictionary<string, RouteEndpoint> OwnEndpoints(IEnumerable<RouteEndpoint> endpoints) => endpoints
-        .Where(endpoint => !RouteTable.DockerPaths.Contains(endpoint.RoutePattern.RawText!))
+        .Where(endpoint => !DocumentedRoutes.DockerPaths.Contains(endpoint.RoutePattern.RawText!))
         .SelectMany(endpoint => (endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? ["ANY"])
             .Select(method => KeyValuePair.Create($"{method} {endpoint.RoutePattern.RawText}", endpoint)))
         .ToDictionary();
@@ -24,11 +24,11 @@ internal static class OpenApiDocument
     {
         var own = OwnEndpoints(endpoints);
         var schemas = new ComponentSchemas();
-        foreach (var row in RouteTable.Own)
+        foreach (var row in DocumentedRoutes.Own)
             if (row.Request?.Json is { } request)
                 schemas.Add(request, isRequest: true);
         var paths = new JsonObject();
-        foreach (var row in RouteTable.Own.OrderBy(row => row.Path, StringComparer.Ordinal))
+        foreach (var row in DocumentedRoutes.Own.OrderBy(row => row.Path, StringComparer.Ordinal))
             (paths[row.Path] ??= new JsonObject())[row.Method.ToLowerInvariant()] = Operation(row, own[row.Route], schemas);
         return new JsonObject
         {

@@ -24,7 +24,7 @@ public sealed class OpenApiTests
     private ApiHost _host = null!;
 
     private static IEnumerable<string> JsonReads =>
-        RouteTable.Own.Where(row => row is { Method: "GET", Response.IsJson: true }).Select(row => row.Route);
+        DocumentedRoutes.Own.Where(row => row is { Method: "GET", Response.IsJson: true }).Select(row => row.Route);
 
     [SetUp]
     public async Task StartAsync() => _host = await ApiHost.StartManagerAsync();
@@ -36,10 +36,10 @@ public sealed class OpenApiTests
     public void Every_route_has_a_row_and_every_row_has_a_route()
     {
         var own = OpenApiDocument.OwnEndpoints(_host.Endpoints);
-        Assert.That(RouteTable.Own.Select(row => row.Route), Is.EquivalentTo(own.Keys), "update RouteTable");
-        Assert.That(RouteTable.DockerPaths, Is.SubsetOf(_host.Endpoints.Select(endpoint => endpoint.RoutePattern.RawText)));
-        Assert.That(RouteTable.Own.Select(row => row.Id), Is.Unique);
-        foreach (var row in RouteTable.Own)
+        Assert.That(DocumentedRoutes.Own.Select(row => row.Route), Is.EquivalentTo(own.Keys), "update DocumentedRoutes");
+        Assert.That(DocumentedRoutes.DockerPaths, Is.SubsetOf(_host.Endpoints.Select(endpoint => endpoint.RoutePattern.RawText)));
+        Assert.That(DocumentedRoutes.Own.Select(row => row.Id), Is.Unique);
+        foreach (var row in DocumentedRoutes.Own)
             Assert.That(
                 own[row.Route].RoutePattern.Parameters.Select(parameter => parameter.Name),
                 Is.SubsetOf(row.Parameters.Select(parameter => parameter.Name)), row.Route);
@@ -139,7 +139,7 @@ public sealed class OpenApiTests
 
     private async Task<Answer> CheckAsync(string route, string query = "", string? body = null)
     {
-        var row = RouteTable.Own.Single(candidate => candidate.Route == route);
+        var row = DocumentedRoutes.Own.Single(candidate => candidate.Route == route);
         var path = Regex.Replace(row.Path, "{.*?}", row.Path.Contains("/tasks/", StringComparison.Ordinal) ? "web.1" : "web");
         var answer = await _host.SendAsync(row.Method, path + query, body);
         Assert.That(row.Successes, Does.Contain(answer.Status), $"{route}: {answer.Body}");

@@ -4,7 +4,7 @@ using Orchestrator.Api.Metrics;
 namespace Orchestrator.Tests.Api.OpenApi;
 
 /// <summary>Every route of the API socket is either in <see cref="Own"/> or in <see cref="DockerPaths"/>.</summary>
-internal static class RouteTable
+internal static class DocumentedRoutes
 {
     private const string Binary = "application/octet-stream";
 
