@@ -65,6 +65,22 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
+    public async Task Tasks_that_fail_their_readiness_probe_are_listed()
+    {
+        var web = await host.CreateServiceAsync("web", 3);
+        await host.AddTaskAsync(web, 1, TaskState.Running, FakeNode.Id.Value);
+        foreach (var (slot, state) in new[] { (3, TaskState.Running), (2, TaskState.Starting), (1, TaskState.Failed) })
+        {
+            var task = await host.AddTaskAsync(web, slot, state, FakeNode.Id.Value);
+            await host.ApplyAsync(Change.Update(task with { Status = task.Status with { Error = "not ready: 503" } }));
+        }
+        var explanation = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
+        Assert.That(explanation["Unready"]!.AsArray().Select(task => $"{task!["Name"]} {task["Err"]}"),
+            Is.EqualTo(new[] { "web.2 not ready: 503", "web.3 not ready: 503" }));
+        Assert.That((int)explanation["UnreadyTasks"]!, Is.EqualTo(2));
+    }
+
+    [Test]
     public async Task A_task_that_no_other_follows_is_not_wanted_to_run()
     {
         var answer = await host.PostAsync(

@@ -43,6 +43,24 @@ public sealed class MergedFilesTests
         ["/shop/base/more.env"] = "B=2",
     };
 
+    [TestCase("include: [{ path: db/compose.yml, envfile: x }]\nservices: { web: { image: a } }", "include.envfile")]
+    [TestCase("services: { a: { image: a }, web: { extends: { service: a, files: base/base.yml } } }", "extends.files")]
+    public void An_unknown_key_of_include_or_extends_gets_a_warning(string compose, string key)
+    {
+        var plan = StackPlanner.Plan(new ComposeInput
+        {
+            Name = "shop",
+            Files = ["/shop/own.yml"],
+            Folder = "/shop",
+            Home = "/h",
+            Variable = _ => null,
+            ReadFile = path => (path == "/shop/own.yml" ? compose : Files.GetValueOrDefault(path)) is { } text
+                ? Encoding.UTF8.GetBytes(text)
+                : null,
+        });
+        Assert.That(plan.Warnings.Select(warning => warning.Text), Has.One.StartsWith($"{key}: has no effect"));
+    }
+
     [TestCase("/shop", "/shop/all.yml")]
     [TestCase("/", "/shop/all.yml")]
     [TestCase("/", "/all.yml")]

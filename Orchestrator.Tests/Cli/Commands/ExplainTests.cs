@@ -84,6 +84,15 @@ public sealed class ExplainTests
     }
 
     [Test]
+    public async Task Unready_tasks_are_shown_with_the_probe_error()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/explain/services/web",
+            """{"Name":"web","Next":{"Refusals":[],"Best":[]},"Unready":[{"Name":"web.2","Err":"not ready: 503"}],"UnreadyTasks":3}""");
+        Assert.That((await CliRun.RunAsync(daemon, "explain", "service", "web")).Out,
+            Does.StartWith("web.2 gets no new connections: not ready: 503\nand 2 more\nService web"));
+    }
+
+    [Test]
     public async Task A_name_that_does_not_exist_brings_the_nearest()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", """[{"ID":"1","Spec":{"Name":"web"}}]""");

@@ -29,6 +29,15 @@ public sealed class WebUiCommandTests
     }
 
     [Test]
+    public async Task A_lifetime_without_a_new_token_gets_a_warning()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On($"GET {Path}", "[]");
+        var outcome = await CliRun.RunAsync(daemon, "ui", "--ls", "--for", "1h");
+        Assert.That((outcome.ExitCode, outcome.Error),
+            Is.EqualTo((0, "Warning: --for and --read-only have no effect with --ls or --revoke\n")));
+    }
+
+    [Test]
     public async Task Tokens_are_listed_for_scripts_too()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On($"GET {Path}", """[{"ID":"a","LooksOnly":true},{"ID":"b"}]""");

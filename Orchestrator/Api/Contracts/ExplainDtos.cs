@@ -28,6 +28,11 @@ public sealed record ServiceExplanationDto
     /// <summary>All of them.</summary>
     public int FailingTasks { get; set; }
 
+    /// <summary>The first tasks that fail their readiness probe; null when there is none.</summary>
+    public IReadOnlyList<UnreadyTaskDto>? Unready { get; set; }
+
+    public int UnreadyTasks { get; set; }
+
     /// <summary>Nodes on which a port that is published on every node does not lead to it; null when there is none.
     /// </summary>
     public IReadOnlyList<ClosedPortsDto>? Closed { get; set; }
@@ -58,6 +63,8 @@ public sealed record FailingTaskDto
     /// <summary>When the next may start, or was allowed to; null when no other follows by itself.</summary>
     public DateTimeOffset? Again { get; set; }
 }
+
+public sealed record UnreadyTaskDto(string Name, string Err);
 
 public sealed record ClosedPortsDto
 {

@@ -6,6 +6,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Services.Specs;
+using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Security.Access;
@@ -42,9 +43,17 @@ internal sealed class ExplainEndpoints(ApiContext context)
             http,
             ExplainMapper.Write(
                 state, service, waiting, new Explainer(state, Now).Explain(revision),
-                FailingSlot.Of(state, service.Id, Now)),
+                FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service)),
             WireJson.Default.ServiceExplanationDto);
     }
+
+    private static ServiceTask[] UnreadyTasks(StateSnapshot state, Service service) =>
+    [
+        .. state.TasksOf(service.Id).Values.Where(task => task is
+        {
+            Desired: TaskState.Running, Status: { State: TaskState.Starting or TaskState.Running, Error.Length: > 0 },
+        }).OrderBy(task => task.Slot),
+    ];
 
     private Task ExplainTaskAsync(HttpContext http)
     {

@@ -16,7 +16,7 @@ internal static class ExplainMapper
 
     public static ServiceExplanationDto Write(
         StateSnapshot state, Service service, WaitingTasks? waiting, Explanation next,
-        IReadOnlyList<FailingSlot> failing) => new()
+        IReadOnlyList<FailingSlot> failing, IReadOnlyList<ServiceTask> unready) => new()
     {
         ServiceId = service.Id.Value,
         Name = service.Spec.Name,
@@ -26,6 +26,9 @@ internal static class ExplainMapper
         Next = Write(next),
         Failing = Wire.ListOrNull([.. failing.Take(MostFailing)], slot => Write(state, slot)),
         FailingTasks = failing.Count,
+        Unready = Wire.ListOrNull(
+            [.. unready.Take(MostFailing)], task => new UnreadyTaskDto(state.NameOf(task), task.Status.Error)),
+        UnreadyTasks = unready.Count,
         Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MostRefusals)], closed =>
             new ClosedPortsDto
             {

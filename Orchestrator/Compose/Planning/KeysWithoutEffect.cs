@@ -53,6 +53,7 @@ internal static class KeysWithoutEffect
         ("pre_stop", "run the command in the entrypoint when it receives the stop signal"),
         ("privileged", "tasks never run privileged. Grant individual capabilities, such as cap_add: [NET_ADMIN]"),
         ("provider", "specify an image instead"),
+        ("pull_refresh_after", "to pull a newer image, deploy the stack again"),
         ("runtime", OnNodes),
         ("storage_opt", OnNodes),
         ("use_api_socket", "use volumes: [/var/run/docker.sock:/var/run/docker.sock]"),

@@ -58,6 +58,7 @@ internal sealed class ProjectReader
 
     private YamlMap? Include(YamlValue value, ComposeFile by)
     {
+        WarnOfUnknownKeys(value, "include", "path", "project_directory", "env_file");
         var paths = value is YamlMap map ? map.Find("path") : value;
         var files = Texts(paths).Select(path => _sources.FullPath(path, by.Folder)).ToImmutableArray();
         if (files.IsEmpty)
@@ -135,6 +136,7 @@ internal sealed class ProjectReader
         if (depth > LongestChain)
             throw _problems.Fatal(
                 extends.Place, $"the service extends itself, or extends is nested more than {LongestChain} deep");
+        WarnOfUnknownKeys(extends, Extends, "service", "file");
         var name = extends is YamlMap map ? map.Find("service") : extends;
         if (name is not YamlText { Text: var wanted })
         {
@@ -152,6 +154,15 @@ internal sealed class ProjectReader
         _problems.Error(name.Place, $"cannot extend service {wanted}: it is not defined. "
             + Suggestions.DidYouMean(Shown.Short(wanted), siblings.Entries.Select(entry => entry.Key)));
         return own;
+    }
+
+    /// <summary>Not an error, because released versions deploy such files.</summary>
+    private void WarnOfUnknownKeys(YamlValue value, string path, params string[] known)
+    {
+        foreach (var entry in (value as YamlMap)?.Entries ?? [])
+            if (!known.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
+                _problems.Warning(entry.KeyPlace, $"{path}.{Shown.Short(entry.Key)}: has no effect: the valid keys "
+                    + $"are {string.Join(", ", known)}");
     }
 
     /// <returns>its services</returns>

@@ -17,6 +17,10 @@ internal static class ExplanationText
             WriteFailing(run, task, service.Name);
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
+        foreach (var task in service.Unready ?? [])
+            run.Out.WriteLine($"{task.Name} gets no new connections: {task.Err}");
+        if (service.UnreadyTasks > service.Unready?.Count)
+            run.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
         var waiting = service.Waiting == 0
             ? "no pending tasks; an additional task"
             : $"{DecisionText.Count(service.Waiting, "task")} pending "

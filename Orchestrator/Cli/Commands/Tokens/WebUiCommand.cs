@@ -4,7 +4,7 @@ using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Tokens;
 
-/// <summary>Opens the page of the cluster, and says who else may.</summary>
+/// <summary>Opens the web UI, and manages its access tokens.</summary>
 internal static class WebUiCommand
 {
     public static CliCommand Build() => new(
@@ -28,6 +28,9 @@ internal static class WebUiCommand
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
+        var createsToken = !run.IsOn("--ls") && run.List("--revoke").Count == 0;
+        if (!createsToken && (run.Text("--for") is not null || run.IsOn("--read-only")))
+            run.Error.WriteLine("Warning: --for and --read-only have no effect with --ls or --revoke");
         foreach (var id in run.List("--revoke"))
         {
             await run.Api.RevokeTokenAsync(id, ct);
@@ -35,7 +38,7 @@ internal static class WebUiCommand
         }
         if (run.IsOn("--ls"))
             await ListAsync(run, ct);
-        else if (run.List("--revoke").Count == 0)
+        else if (createsToken)
             await OpenAsync(run, ct);
         return ExitCode.Ok;
     }
