@@ -7,6 +7,21 @@ public sealed class NodeRolesTests
     private const string Manager = """{"ID":"m1","Version":{"Index":7},"Spec":{"Role":"manager","Availability":"drain","Labels":{"a":"b"}}}""";
     private const string Worker = """{"ID":"w1","Version":{"Index":8},"Spec":{"Role":"worker","Availability":"active"}}""";
 
+    [TestCase("active", 0, 2)]
+    [TestCase("pause", 4, 1)]
+    public async Task A_version_conflict_is_retried_only_if_the_spec_is_unchanged(string availability, int exitCode, int posts)
+    {
+        static string Node(int version, string availability) =>
+            $$"""{"ID":"w1","Version":{"Index":{{version}}},"Spec":{"Role":"worker","Availability":"{{availability}}"} }""";
+        await using var daemon = (await FakeDaemon.StartAsync())
+            .On("GET /nodes/node2", Node(8, "active")).On("GET /nodes/w1", Node(9, availability))
+            .On("POST /nodes/w1/update", """{"message":"update out of sequence"}""", 500).On("POST /nodes/w1/update", "");
+        var outcome = await CliRun.RunAsync(daemon, "node", "update", "--label-add", "a=b", "node2");
+        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode), outcome.Error);
+        Assert.That(daemon.Seen.Where(request => request.Body.Contains("\"a\":\"b\"")).Select(request => request.Query),
+            Is.EqualTo(Enumerable.Range(8, posts).Select(version => $"?version={version}")));
+    }
+
     [TestCase("promote node2", "POST /nodes/w1/update?version=8", """{"Labels":null,"Role":"manager","Availability":"active"}""",
         "Node node2 promoted to a manager in the swarm.\n")]
     [TestCase("demote node1", "POST /nodes/m1/update?version=7", """{"Labels":{"a":"b"},"Role":"worker","Availability":"drain"}""",

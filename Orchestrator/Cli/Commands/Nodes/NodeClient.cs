@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
 
@@ -6,6 +7,8 @@ namespace Orchestrator.Cli.Commands.Nodes;
 /// <summary>API calls for nodes.</summary>
 internal static class NodeClient
 {
+    private const int MaxUpdateAttempts = 5;
+
     public static ArgumentKind Kind { get; } = new("node", async (api, ct) =>
         (await api.ListNodesAsync(null, ct)).Select(NameSearch.NameOf));
 
@@ -19,13 +22,33 @@ internal static class NodeClient
     public static Task<ApiDocument<NodeDto>> InspectNodeAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.GetDocumentAsync(ApiQuery.Path("nodes", name), () => WireJson.Default.NodeDto, ct);
 
-    /// <summary>Stores the node's spec. Fails if the node has changed since it was read.</summary>
-    public static Task UpdateNodeAsync(this ApiClient api, NodeDto node, bool force, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With(
-                ApiQuery.Path("nodes", node.Id, "/update"), ApiQuery.Version(node.Version.Index),
-                ("force", force ? "1" : null)),
-            ApiBody.Of(node.Spec, WireJson.Default.NodeSpecDto), ct);
+    /// <summary>
+    /// Replaces the node's spec. Fails if the spec has changed since <paramref name="node"/> was read. The agent's
+    /// reports also change the node's version, so such a conflict is retried.
+    /// </summary>
+    public static async Task UpdateNodeAsync(
+        this ApiClient api, NodeDto node, NodeSpecDto spec, bool force, CancellationToken ct)
+    {
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                await api.PostAsync(
+                    ApiQuery.With(
+                        ApiQuery.Path("nodes", node.Id, "/update"), ApiQuery.Version(node.Version.Index),
+                        ("force", force ? "1" : null)),
+                    ApiBody.Of(spec, WireJson.Default.NodeSpecDto), ct);
+                return;
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
+            {
+                var current = await api.GetNodeAsync(node.Id, ct);
+                if (JsonOf(current.Spec) != JsonOf(node.Spec))
+                    throw;
+                node = current;
+            }
+
+        static string JsonOf(NodeSpecDto value) => JsonSerializer.Serialize(value, WireJson.Default.NodeSpecDto);
+    }
 
     public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("nodes", name), ("force", force ? "1" : null)), ct);

@@ -37,8 +37,7 @@ internal static class NodeRoles
                 run.Out.WriteLine($"Node {node.Id} is already a {role}.");
                 return;
             }
-            node.Spec.Role = role;
-            await run.Api.UpdateNodeAsync(node, force, ct);
+            await run.Api.UpdateNodeAsync(node, node.Spec with { Role = role }, force, ct);
             run.Out.WriteLine(role == JoinTokenCommand.Manager
                 ? $"Node {name} promoted to a manager in the swarm."
                 : $"Manager {name} demoted in the swarm.");

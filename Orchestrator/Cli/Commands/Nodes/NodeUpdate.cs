@@ -42,27 +42,29 @@ internal static class NodeUpdate
         if (availability != Drain && (deadline is not null || run.IsOn("--wait")))
             throw CliException.Usage("--wait and --deadline require --availability drain");
         var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
-        node.Spec.Availability = availability ?? node.Spec.Availability;
-        node.Spec.Role = role ?? node.Spec.Role;
-        ApplyLabels(run, node);
+        var spec = node.Spec with
+        {
+            Availability = availability ?? node.Spec.Availability, Role = role ?? node.Spec.Role,
+        };
+        ApplyLabels(run, spec);
         if (deadline is { } time)
-            node.Spec.Labels = KeyValues.With(
-                node.Spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
+            spec.Labels = KeyValues.With(
+                spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
         var warnings = availability == Drain
             ? await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct)
             : "";
-        await run.Api.UpdateNodeAsync(node, force: false, ct);
+        await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
         run.Error.Write(warnings);
         run.Out.WriteLine(run.Arguments[0]);
         return run.IsOn("--wait") ? await DrainWatcher.WaitAsync(run, node.Id, ct) : ExitCode.Ok;
     }
 
-    private static void ApplyLabels(Invocation run, NodeDto node)
+    private static void ApplyLabels(Invocation run, NodeSpecDto spec)
     {
         var removed = run.List("--label-rm");
-        ListFlag.WarnOfMissing(run, "--label-rm", removed.Where(key => node.Spec.Labels?.ContainsKey(key) != true));
-        node.Spec.Labels = KeyValues.Without(node.Spec.Labels, removed);
+        ListFlag.WarnOfMissing(run, "--label-rm", removed.Where(key => spec.Labels?.ContainsKey(key) != true));
+        spec.Labels = KeyValues.Without(spec.Labels, removed);
         foreach (var text in run.List("--label-add"))
-            node.Spec.Labels = run.Read("--label-add", text, pair => KeyValues.With(node.Spec.Labels, pair));
+            spec.Labels = run.Read("--label-add", text, pair => KeyValues.With(spec.Labels, pair));
     }
 }
