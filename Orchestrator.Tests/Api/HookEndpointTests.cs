@@ -76,7 +76,7 @@ public sealed class HookEndpointTests
         await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
         var answer = await older.PostAsync("/hooks/create", """{"Name":"a","Url":"https://receiver.invalid","Events":["*"]}""");
         Assert.That(answer.Status, Is.EqualTo(503));
-        Assert.That(answer.Message, Does.StartWith("hooks are not available yet"));
+        Assert.That(answer.Message, Does.StartWith("webhooks are not available yet"));
     }
 
     private Task<Answer> CreateAsync(string members) => host.PostAsync("/hooks/create", $"{{{members}}}");

@@ -57,6 +57,33 @@ public sealed class CliReferenceTests
         Assert.That(await completer.CandidatesAsync(typed.Split(' ')), Is.EqualTo([expected]));
     }
 
+    [TestCase("dae", "daemon")]
+    [TestCase("daemon --runt", "--runtime")]
+    [TestCase("sample ", "web")]
+    [TestCase("sample web --p", "--port")]
+    public async Task Host_commands_are_completed(string typed, string expected)
+    {
+        var completer = new Completer(Catalog.Root, _ => Task.FromResult<IReadOnlyList<string>>([]))
+        {
+            HostCommands = [DaemonCommand.Create(), SampleCommand.Create()],
+        };
+        Assert.That(await completer.CandidatesAsync(typed.Split(' ')), Is.EqualTo([expected]));
+    }
+
+    [TestCase("help service ls", 0, "swarmnet service ls")]
+    [TestCase("service help ls", 0, "swarmnet service ls")]
+    [TestCase("help daemon", 0, "--runtime")]
+    [TestCase("help bogus", 2, "unknown command: swarmnet bogus")]
+    [TestCase("sample bogus", 2, "unknown command: swarmnet sample bogus")]
+    [TestCase("login -pPASSWORD", 2, "unknown flag: -p\n")]
+    public async Task Help_and_usage_errors_name_the_command_or_flag(string typed, int exitCode, string expected)
+    {
+        var outcome = await CliRun.RunAsync(
+            context => context, typed.Split(' '), [DaemonCommand.Create(), SampleCommand.Create()], default);
+        Assert.That(outcome.Out + outcome.Error, Does.Contain(expected).And.Not.Contain("PASSWORD"));
+        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode));
+    }
+
     private static FoundCommand Find(string path) =>
         CommandFinder.Find(Catalog.Root, path.Split(' ', StringSplitOptions.RemoveEmptyEntries));
 

@@ -69,8 +69,8 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         {
             var name = "-" + word[at];
             if (Find(name) is not { } option)
-                return name == "-h" ? RequestHelp(i)
-                    : throw Unknown(word.Length == 2 ? name : $"{name} in {word}", name);
+                return name == "-h" ? RequestHelp(i) // the rest of the word may be a secret, as in -pPASSWORD
+                    : throw Unknown(at == 1 ? name : $"{name} in {word[..(at + 1)]}", name);
             var rest = word[(at + 1)..];
             if (rest.StartsWith('='))
                 return Take(option, rest[1..], i);

@@ -46,6 +46,11 @@ public static class CliApplication
         var options = GlobalOptions.Read(args);
         var words = options.Version ? ["version", .. options.Rest] : options.Rest;
         var found = CommandFinder.Find(Commands.Catalog.Root, words);
+        if (found is { Entry.Build: null, Rest: ["help", _, ..] })
+        {
+            words = [.. words.Take(found.Depth), .. found.Rest.Skip(1), "--help"];
+            found = CommandFinder.Find(Commands.Catalog.Root, words);
+        }
         if (found.Entry.Build is { } build)
             return RunAsync(build(), found, options, context, ct);
         if (found.Depth == 0 && found.Rest.Count > 0
@@ -80,6 +85,8 @@ public static class CliApplication
             path = $"{path} {next.Name}";
             words = words.Skip(1).ToList();
         }
+        if (command.Subcommands.Count > 0 && words is [var typed, ..] && !typed.StartsWith('-'))
+            throw CliException.Usage($"unknown command: swarmnet {path} {typed}", null, $"See: swarmnet {path} --help");
         var normal = new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(words);
         return normal.HelpRequested
             ? Task.FromResult(HelpWriter.WriteCommand(context.Out, command, path, aliases: []))

@@ -41,7 +41,7 @@ internal static class StoredKinds
         Events = EventRules.Lifecycle<Config>(config => config.Name),
     };
 
-    public static readonly StoredKind<Hook> Hooks = new(Table.Hooks, "hook", Formats.Hooks);
+    public static readonly StoredKind<Hook> Hooks = new(Table.Hooks, "webhook", Formats.Hooks);
 
     public static readonly StoredKind<Service> Services = new(Table.Services, "service", Formats.Lowest)
     {
@@ -49,7 +49,8 @@ internal static class StoredKinds
         Events = EventRules.Services,
     };
 
-    public static readonly StoredKind<ServiceHook> ServiceHooks = new(Table.ServiceHooks, "hook", Formats.Hooks);
+    public static readonly StoredKind<ServiceHook> ServiceHooks =
+        new(Table.ServiceHooks, "deploy webhook", Formats.Hooks);
 
     public static readonly StoredKind<Volume> Volumes = new(Table.Volumes, "volume", Formats.Volumes)
     {

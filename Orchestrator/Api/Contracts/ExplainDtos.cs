@@ -64,7 +64,12 @@ public sealed record FailingTaskDto
     public DateTimeOffset? Again { get; set; }
 }
 
-public sealed record UnreadyTaskDto(string Name, string Err);
+public sealed record UnreadyTaskDto
+{
+    public string Name { get; set; } = "";
+
+    public string Err { get; set; } = "";
+}
 
 public sealed record ClosedPortsDto
 {

@@ -27,7 +27,8 @@ internal static class ExplainMapper
         Failing = Wire.ListOrNull([.. failing.Take(MostFailing)], slot => Write(state, slot)),
         FailingTasks = failing.Count,
         Unready = Wire.ListOrNull(
-            [.. unready.Take(MostFailing)], task => new UnreadyTaskDto(state.NameOf(task), task.Status.Error)),
+            [.. unready.Take(MostFailing)],
+            task => new UnreadyTaskDto { Name = state.NameOf(task), Err = task.Status.Error }),
         UnreadyTasks = unready.Count,
         Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MostRefusals)], closed =>
             new ClosedPortsDto

@@ -13,6 +13,9 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
 {
     private static readonly string[] GlobalFlags = ["--host", "--help", "--version"];
 
+    /// <summary>Top-level commands that are not in the catalog, such as <c>daemon</c>.</summary>
+    public IEnumerable<Command> HostCommands { get; init; } = [];
+
     /// <param name="words">after the program's name; the last one is being typed, perhaps ""</param>
     public async Task<IReadOnlyList<string>> CandidatesAsync(IReadOnlyList<string> words)
     {
@@ -26,7 +29,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     {
         var found = CommandFinder.Find(root, GlobalOptions.Read(before).Rest);
         if (found.Entry.Build is not { } build)
-            return Task.FromResult(found.Rest.Count > 0 ? [] : OfGroup(found, typed));
+            return Task.FromResult(found.Rest.Count > 0 ? OfHostCommand(found, typed) : OfGroup(found, typed));
         var command = build();
         if (Awaiting(command, before) is { } option)
             return option.Name switch
@@ -42,10 +45,24 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             : ArgumentsAsync(command, found.Rest.Count);
     }
 
-    private static IReadOnlyList<string> OfGroup(FoundCommand found, string typed) =>
+    private IReadOnlyList<string> OfGroup(FoundCommand found, string typed) =>
         typed.StartsWith('-') && found.Depth == 0
         ? GlobalFlags
-        : found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name).ToList();
+        : [
+            .. found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name),
+            .. found.Depth == 0 ? HostCommands.Select(host => host.Name) : [],
+        ];
+
+    private IReadOnlyList<string> OfHostCommand(FoundCommand found, string typed)
+    {
+        if (found.Depth > 0 || HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is not { } command)
+            return [];
+        foreach (var word in found.Rest.Skip(1))
+            command = command.Subcommands.FirstOrDefault(sub => sub.Name == word) ?? command;
+        return typed.StartsWith('-')
+            ? [.. command.Options.Where(option => !option.Hidden).Select(option => option.Name), "--help"]
+            : [.. command.Subcommands.Select(sub => sub.Name)];
+    }
 
     /// <summary>The flag whose value is being typed.</summary>
     private static Option? Awaiting(CliCommand command, List<string> before) =>

@@ -19,7 +19,10 @@ internal static class CompletionHook
     {
         try
         {
-            var completer = new Completer(Catalog.Root, kind => NamesAsync(run, kind, ct));
+            var completer = new Completer(Catalog.Root, kind => NamesAsync(run, kind, ct))
+            {
+                HostCommands = run.Context.HostCommands,
+            };
             foreach (var candidate in await completer.CandidatesAsync(run.Arguments))
                 run.Out.WriteLine(candidate);
         }

@@ -60,7 +60,7 @@ public sealed class EnvironmentSyntax(Func<string, string?> variable, Func<strin
         if (name.Length == 0)
             throw new FormatException($"{path}, line {number}: no name before the =");
         if (name.Any(char.IsWhiteSpace))
-            throw new FormatException($"{path}, line {number}: the name \"{name}\" contains white space");
+            throw new FormatException($"{path}, line {number}: the variable name contains white space");
         var setting = Resolve(line);
         return setting.Contains('=', StringComparison.Ordinal) ? setting : null;
     }

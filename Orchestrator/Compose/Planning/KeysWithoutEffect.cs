@@ -65,7 +65,7 @@ internal static class KeysWithoutEffect
     public static void Warn(Section service)
     {
         foreach (var (key, instead) in All)
-            service.Ignore(key, instead);
+            service.Ignore(key, instead, zeroIsValue: key is "cpuset" or "mem_swappiness");
         foreach (var link in service.Texts(Links))
             if (Shown.Short(link.Text).Split(':') is [var other, var name] && other != name)
                 service.Warning(Links, $"the alias {name} has no effect: in service {other}, set "

@@ -154,9 +154,10 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     }
 
     /// <summary>Warns when the key is there, and not only to say no.</summary>
-    public void Ignore(string key, string instead)
+    public void Ignore(string key, string instead, bool zeroIsValue = false)
     {
-        if (Find(key) is not (null or YamlText { Text: "" or "false" or "0" } or YamlList { Items.IsEmpty: true }))
+        if (Find(key) is not (null or YamlText { Text: "" or "false" or "0" } or YamlList { Items.IsEmpty: true })
+            || (zeroIsValue && Find(key) is YamlText { Text: "0" }))
             Warning(key, $"has no effect: {instead}");
     }
 

@@ -14,7 +14,11 @@ internal static class NodeListCommand
     public static CliCommand Build() => new("node ls", "List the nodes of the cluster; * marks this one.", RunAsync)
     {
         Examples = ["swarmnet node ls", "swarmnet node ls --filter role=manager --format '{{.Hostname}} {{.Status}}'"],
-        Flags = [Flag.Filter("id, label, node.label, membership, name, role"), Flag.Format(), Flag.Quiet()],
+        Flags =
+        [
+            Flag.Filter("id, label, node.label, membership, name, role"),
+            Flag.Format("table, json, or a template like '{{.Hostname}}'"), Flag.Quiet(),
+        ],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)

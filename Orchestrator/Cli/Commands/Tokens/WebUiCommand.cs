@@ -21,7 +21,7 @@ internal static class WebUiCommand
             Flag.Switch("--read-only", "Create a token that can view everything but change nothing", "--look-only"),
             Flag.Switch("--no-open", "Print the URL without opening a browser"),
             Flag.Switch("--ls", "List the web UI tokens, without their secrets"),
-            Flag.Format(),
+            Flag.Text("--format", "Output format of --ls: table, json, or a template like '{{.ID}}'", "format"),
             Flag.List("--revoke", "Revoke a web UI token by its id", "id"),
         ],
     };
@@ -31,6 +31,8 @@ internal static class WebUiCommand
         var createsToken = !run.IsOn("--ls") && run.List("--revoke").Count == 0;
         if (!createsToken && (run.Text("--for") is not null || run.IsOn("--read-only")))
             run.Error.WriteLine("Warning: --for and --read-only have no effect with --ls or --revoke");
+        if (run.Has("--format") && !run.IsOn("--ls"))
+            run.Error.WriteLine("Warning: --format has no effect without --ls");
         foreach (var id in run.List("--revoke"))
         {
             await run.Api.RevokeTokenAsync(id, ct);

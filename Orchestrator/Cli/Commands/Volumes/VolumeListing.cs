@@ -11,7 +11,11 @@ internal static class VolumeListing
     public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
     {
         Examples = ["swarmnet volume ls", "swarmnet volume ls --node node2"],
-        Flags = [Flag.Text("--node", "List only the volumes on this node", "node"), Flag.Format(), Flag.Quiet()],
+        Flags =
+        [
+            Flag.Text("--node", "List only the volumes on this node", "node"), Flag.Format(),
+            Flag.Quiet("Only print names"),
+        ],
     };
 
     public static CliCommand BuildInspect() => new(

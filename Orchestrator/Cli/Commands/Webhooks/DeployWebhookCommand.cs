@@ -25,7 +25,7 @@ internal static class DeployWebhookCommand
         [
             Flag.Switch("--ls", "List the deploy webhooks of one or all services, without their URLs"),
             Flag.Switch("--rm", "Remove deploy webhooks by id; their URLs stop working"),
-            Flag.Format(),
+            Flag.Text("--format", "Output format of --ls: table, json, or a template like '{{.ID}}'", "format"),
         ],
     };
 
@@ -34,6 +34,8 @@ internal static class DeployWebhookCommand
         var (lists, removes) = (run.IsOn("--ls"), run.IsOn("--rm"));
         if (lists && removes)
             throw CliException.Usage("--ls and --rm cannot be used together", InCommand);
+        if (run.Has("--format") && !lists)
+            run.Error.WriteLine("Warning: --format has no effect without --ls");
         if (removes)
             return run.Arguments.Count > 0
                 ? RemoveAsync(run, ct)
