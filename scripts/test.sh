@@ -52,7 +52,7 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
   done
   filters[$1]="(${any:1})$before"
 }
-lane alone OverlayLossTests LoadedClusterTests TutorialTests
+lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
 lane applications Integration.ApplicationTests ComposeFilesLabTests OldestEngineTests
@@ -73,7 +73,8 @@ run() { # run LANE [WORKERS]: without workers, fixtures run one at a time
 }
 
 # The server collector's threads wait for each other when other processes occupy the cores.
-run_unit() { DOTNET_gcServer=0 run unit $(($(nproc) + 1)); }
+# Tests that block a pool thread must not delay the others: the pool starts with 16 (hexadecimal 10) threads.
+run_unit() { DOTNET_gcServer=0 DOTNET_ThreadPool_ForceMinWorkerThreads=10 run unit $(($(nproc) + 1)); }
 
 install_prerequisites() {
   local packages=(docker.io iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl

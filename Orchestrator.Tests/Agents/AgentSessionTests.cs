@@ -170,7 +170,7 @@ internal sealed class AgentSessionTests
     {
         var session = await ConnectAsync();
         await session.SendAsync(Assignments.Complete(1, Assignments.Of(1), Assignments.Of(2)));
-        await Eventually.TrueAsync(() => _rig.Runtime.CountOf("inspect") == 2, "both run");
+        await Eventually.TrueAsync(() => InspectedTasks() == 2, "both run");
 
         _manager.Refusal = 503;
         session.Abort();
@@ -218,7 +218,7 @@ internal sealed class AgentSessionTests
         _manager.Settings = new SessionSettings { Managers = [_manager.Address] };
         var session = await ConnectAsync();
         await session.SendAsync(Assignments.Complete(1, Assignments.Of(1), Assignments.Of(2)));
-        await Eventually.TrueAsync(() => _rig.Runtime.CountOf("inspect") == 2, "both run");
+        await Eventually.TrueAsync(() => InspectedTasks() == 2, "both run");
         await _rig.StopAsync();
         Assert.That(Running(), Is.EqualTo(2), "stopping ends no task");
         _rig.Runtime.Exit(Assignments.Id(2), 9);
@@ -385,4 +385,7 @@ internal sealed class AgentSessionTests
         _rig.Start(_manager.Address);
         return await _manager.SessionAsync();
     }
+
+    private int InspectedTasks() =>
+        _rig.Runtime.Calls.Where(call => call.StartsWith("inspect ", StringComparison.Ordinal)).Distinct().Count();
 }

@@ -6,6 +6,7 @@ using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
+using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Security;
 
 namespace Orchestrator.Tests.Agents;
@@ -72,10 +73,8 @@ internal sealed class JoinClientTests
     [Test]
     public async Task A_port_where_nothing_listens_is_unreachable()
     {
-        using var socket = new TcpListener(IPAddress.Loopback, 0);
-        socket.Start();
-        var address = socket.LocalEndpoint.ToString()!;
-        socket.Stop();
+        using var closed = new ClosedPort();
+        var address = closed.Address;
 
         var problem = await ProblemAsync(address, _token);
 

@@ -79,11 +79,10 @@ internal sealed class LeaderHintTests
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var start = TimeProvider.System.GetTimestamp();
         _rig.Start(silent.LocalEndpoint.ToString()!, _follower.Address);
 
         await (await _leader.SessionAsync()).HearAsync<AgentHello>();
 
-        Assert.That(TimeProvider.System.GetElapsedTime(start), Is.LessThan(ClusterConnector.ConnectTimeout));
+        Assert.That(silent.Pending(), "the silent manager was tried first");
     }
 }

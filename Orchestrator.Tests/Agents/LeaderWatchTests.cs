@@ -50,6 +50,7 @@ internal sealed class LeaderWatchTests
         var question = await NextQuestionAsync();
         Assert.That(question.Query, Is.EqualTo($"?{ClusterPaths.AfterTerm}={Term}"));
         _relay.Freeze();
+        _second.Settings = _first.Settings with { Term = Term + 1 }; // the agent refuses a leader of an earlier term
 
         question.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = _second.Address });
 

@@ -38,7 +38,8 @@ internal sealed class ProbeCallTests
     [TestCase(ProbeWay.Tcp, "PORT", "port PORT: Connection refused")]
     public async Task Where_nobody_listens_the_answer_is_no(ProbeWay way, string target, string expected)
     {
-        Listen(out var port).Dispose();
+        using var closed = new ClosedPort();
+        var port = closed.Port;
         Assert.That(await AskAsync(way, target.Replace("PORT", $"{port}", StringComparison.Ordinal)),
             Is.EqualTo(expected.Replace("PORT", $"{port}", StringComparison.Ordinal)));
     }

@@ -84,17 +84,18 @@ internal sealed class TaskNetworkTests
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(50));
         Assert.That(rig.StatusOf(1)!.Message, Is.EqualTo($"waiting for the task to listen on port {port}"));
         socket.Listen();
-        rig.Clock.Advance(TimeSpan.FromMilliseconds(50));
-        await rig.UntilAsync(1, TaskState.Running);
+        await rig.AdvanceUntilAsync(1, TaskState.Running, TimeSpan.FromMilliseconds(50));
     }
 
     [Test]
     public async Task An_end_is_noticed_also_while_it_does_not_listen_yet()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked() with { HostPorts = [Published] }));
+        rig.Runtime.SendsEvents = false; // the exit is to be the only reason to inspect the container again
+        rig.Worker.Apply(Assignments.Change(0, Assignments.Networked() with { HostPorts = [Published] }));
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(50));
         rig.Clock.Advance(TimeSpan.FromMilliseconds(200));
+        rig.Runtime.SendsEvents = true;
         rig.Runtime.Exit(Assignments.Id(1), 1);
         await rig.UntilAsync(1, TaskState.Failed);
     }

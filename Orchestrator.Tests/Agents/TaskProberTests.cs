@@ -18,8 +18,8 @@ internal sealed class TaskProberTests
         rig.Runtime.Answer = _ => No;
         rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 2);
-        Assert.That(rig.StatusOf(1), Has.Property("State").EqualTo(TaskState.Starting)
-            .And.Property("Message").EqualTo("waiting for the readiness probe").And.Property("Error").Empty);
+        await Eventually.True("the report", () => rig.StatusOf(1)?.Message == "waiting for the readiness probe");
+        Assert.That(rig.StatusOf(1), Has.Property("State").EqualTo(TaskState.Starting).And.Property("Error").Empty);
 
         rig.Runtime.Answer = _ => Yes;
         await PassAsync(rig, 1);

@@ -87,6 +87,13 @@ internal sealed class WorkerRig : IAsyncDisposable
         () => $"it is {StatusOf(task)}; calls: {string.Join(", ", Runtime.Calls)}; "
             + $"failed: {string.Join(", ", Failed)}");
 
+    /// <summary>Repeats the step, because a single one is lost on a runner that is just setting its timer.</summary>
+    public Task AdvanceUntilAsync(int task, TaskState state, TimeSpan step) => Eventually.True($"task {task} is {state}", () =>
+    {
+        Clock.Advance(step);
+        return StatusOf(task)?.State == state;
+    });
+
     public Task UntilForgottenAsync(int task) => Eventually.TrueAsync(
         () => _runners.Find(Assignments.Id(task)) is null,
         $"task {task} is forgotten",
@@ -105,7 +112,7 @@ internal sealed class WorkerRig : IAsyncDisposable
 
     private void Report(TaskId task, TaskStatus status)
     {
+        Outbox.Put(task, status); // first, because tests wait for the report and then read the outbox
         Reports.AddOrUpdate(task, _ => [status], (_, before) => before.Add(status));
-        Outbox.Put(task, status);
     }
 }

@@ -102,9 +102,8 @@ internal sealed class WorkerTests
         rig.Runtime.Exit(Assignments.Id(1), 3);
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(100));
         Assert.That(rig.Runtime.CountOf("inspect"), Is.EqualTo(1));
-        rig.Clock.Advance(TimeSpan.FromMilliseconds(100));
 
-        await rig.UntilAsync(1, TaskState.Failed);
+        await rig.AdvanceUntilAsync(1, TaskState.Failed, TimeSpan.FromMilliseconds(100));
         Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("task: non-zero exit (3)"));
         Assert.That(rig.Runtime.CountOf("inspect"), Is.EqualTo(2));
     }
@@ -122,9 +121,7 @@ internal sealed class WorkerTests
         Assert.That(rig.Records.Single().Assignment.RegistryAuth, Is.Empty);
 
         rig.Runtime.Exit(Assignments.Id(1), 0);
-        await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(100));
-        rig.Clock.Advance(TimeSpan.FromMilliseconds(100));
-        await rig.UntilAsync(1, TaskState.Complete);
+        await rig.AdvanceUntilAsync(1, TaskState.Complete, TimeSpan.FromMilliseconds(100));
         Assert.That(rig.StatusOf(1)!.Notice, Is.EqualTo("local image"));
     }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Cli;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Cli;
 
@@ -145,7 +146,12 @@ public sealed class ExitCodeTests
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /services/create", """{"ID":"svc1"}""", 201).On("GET /services/svc1", Service)
             .On("GET /tasks", """[{"ID":"t","Slot":1,"DesiredState":"running","Status":{"State":"pending","Err":"no suitable node"}}]""")
             .On("GET /nodes", "[]");
-        var outcome = await CliRun.RunAsync(daemon, "service", "create", "--quiet", "--timeout", "3s", "x");
+        var clock = new FakeTimeProvider();
+        var running = CliRun.RunAsync(
+            context => context with { Clock = clock }, ["-H", daemon.Address, "service", "create", "--quiet", "--timeout", "3s", "x"]);
+        await clock.UntilTimerAsync(TimeSpan.FromMilliseconds(200)); // the pause after the first poll
+        clock.Advance(TimeSpan.FromSeconds(3));
+        var outcome = await running;
         Assert.That(outcome.Error, Does.Contain("service web has not converged within 3s: 0 of 1 tasks converged").And.Contains("no suitable node"));
         Assert.That(outcome.ExitCode, Is.EqualTo(6));
     }

@@ -20,7 +20,7 @@ public sealed class HeartbeatTests
         await back;
     }
 
-    [Test]
+    [Test, CancelAfter(300_000)] // the leader discounts the time for which it was itself delayed
     public async Task A_node_that_never_connects_is_down_after_a_while(CancellationToken ct)
     {
         await using var manager = await ManagerUnderTest.StartAsync(TimeSpan.FromMilliseconds(100));

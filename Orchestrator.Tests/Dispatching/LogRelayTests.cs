@@ -1,10 +1,10 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Dispatching;
 
@@ -59,10 +59,8 @@ public sealed class LogRelayTests
     [Test]
     public async Task A_leader_that_cannot_be_reached_is_named(CancellationToken ct)
     {
-        using var socket = new TcpListener(IPAddress.Loopback, 0);
-        socket.Start();
-        var address = socket.LocalEndpoint.ToString()!;
-        socket.Stop();
+        using var closed = new ClosedPort();
+        var address = closed.Address;
         Assert.That(
             (await CollectAsync(Relay(address), ct)).Single(),
             Does.StartWith($"System no logs: cannot reach the manager at {address}"));

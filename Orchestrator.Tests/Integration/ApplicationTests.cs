@@ -44,7 +44,8 @@ internal sealed class ApplicationTests
     [OneTimeSetUp]
     public async Task DeployAsync()
     {
-        _cluster = await LabCluster.StartAsync(Client.Swarmnet, Hosts.Length);
+        // The databases share two cores and one disk with the managers, which must not cause an election.
+        _cluster = await LabCluster.StartAsync(Client.Swarmnet, Hosts.Length, arguments: ["--raft-election", "4s"]);
         var images = (await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", "images")).Succeeded();
         await Task.WhenAll(Hosts.Select(host => Lab.DockerAsync(host, "load", "-qi", images)));
         await _cluster.PromoteAllAsync();

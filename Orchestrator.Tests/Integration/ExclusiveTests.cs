@@ -29,6 +29,8 @@ internal sealed class ExclusiveTests
         await lab.Cut(2);
         var second = (await Eventually.Get("another task", () => manager.Api.RunningAsync("only"),
             tasks => tasks is [var task] && task.Id != first.Id, Eventually.Patience * 2))[0];
+        await Eventually.True("the second task's first line",
+            () => new FileInfo(Path.Combine(manager.Scratch, $"task-{second.Id}")) is { Exists: true, Length: > 0 });
         var (ended, started) = (Times(manager, first)[^1], Times(manager, second)[0]);
         TestContext.Out.WriteLine($"{(started - ended) / 1e9:0.0} s without a task");
         Assert.That(started, Is.GreaterThan(ended));

@@ -58,7 +58,8 @@ internal sealed class HooksTests
             "events", "--since", "1h", "--until", "0s", "--filter", "type=service", "--format", "json")).Succeeded();
         var happened = told.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => (string)JsonNode.Parse(line)!["place"]!);
         Assert.That(_receiver.Events.Select(one => one.Id).Distinct(), Is.EqualTo(happened), "each, in its order");
-        Assert.That((await other.SwarmnetAsync("hook", "deliveries", "news")).Output, Does.Contain("up4").And.Contain("delivered"));
+        await Eventually.Get("the recorded delivery", () => other.SwarmnetAsync("hook", "deliveries", "news"),
+            seen => seen.Output.Contains("up4") && seen.Output.Contains("delivered"));
     }
 
     [Test]

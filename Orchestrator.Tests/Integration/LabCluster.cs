@@ -29,7 +29,8 @@ internal sealed class LabCluster : IAsyncDisposable
 
     /// <summary>Made with the commands that a user types.</summary>
     public static async Task<LabCluster> StartAsync(
-        Client client, int hosts, string runtime = "docker", string? dockerd = null, string? program = null)
+        Client client, int hosts, string runtime = "docker", string? dockerd = null, string? program = null,
+        string[]? arguments = null)
     {
         Clients.Require(client);
         var cluster = new LabCluster(
@@ -37,7 +38,11 @@ internal sealed class LabCluster : IAsyncDisposable
         try
         {
             for (var host = 1; host <= hosts; host++)
-                cluster._daemons.Add(await DaemonProcess.StartAsync(SetupOf(cluster.Lab, host, runtime) with { Program = program }));
+            {
+                var setup = SetupOf(cluster.Lab, host, runtime);
+                cluster._daemons.Add(await DaemonProcess.StartAsync(
+                    setup with { Program = program, MoreArguments = [.. setup.MoreArguments, .. arguments ?? []] }));
+            }
             await cluster.AssembleAsync();
             return cluster;
         }
@@ -107,7 +112,10 @@ internal sealed class LabCluster : IAsyncDisposable
         foreach (var worker in _daemons.Skip(1))
             (await worker.SwarmAsync(Client, "join", "--token", token, $"{Lab.Address(1)}:2377")).Succeeded();
         for (var host = 1; host <= Hosts; host++)
+        {
             await WaitNodeAsync(host, "ready");
+            await WaitEngineAsync(host, answers: true); // an agent connects before a slow engine has responded
+        }
     }
 
     /// <summary>How the daemon of host I starts.</summary>

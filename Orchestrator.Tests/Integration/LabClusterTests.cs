@@ -125,7 +125,8 @@ internal sealed class LabClusterTests(Client client)
     public async Task An_update_that_fails_costs_one_task_and_goes_back()
     {
         var before = await _cluster.AllContainersAsync();
-        var update = await Manager.RunAsync(client, "service", "update", "--update-failure-action", "rollback", "--args", "false", "s");
+        var update = await Manager.RunAsync( // the delay leaves a busy engine time to report the exit
+            client, "service", "update", "--update-failure-action", "rollback", "--update-delay", "4s", "--args", "false", "s");
         Assert.That(update.All, Does.Contain("due to failure or early termination of task"));
         await _cluster.Api.WaitRunningAsync("s", 6);
         await _cluster.WaitSpreadAsync(2, 2, 2);

@@ -32,6 +32,8 @@ internal sealed class OldestEngineTests
         var task = (await cluster.Api.WaitRunningAsync("web", 1))[0];
         string[] request = ["wget", "-qO-", "http://web/ok"];
         Assert.That(await lab.DockerAsync(1, ["exec", task.ContainerId, .. request]), Is.EqualTo("ok\n"));
-        Assert.That(await lab.DockerAsync(1, ["run", "--network", "net", "busybox:local", .. request]), Is.EqualTo("ok\n"));
+        // Before Engine 28 the resolver of an attached container is installed while the container starts.
+        var retried = $"for i in $(seq 30); do {string.Join(' ', request)} && exit; sleep 1; done; exit 1";
+        Assert.That(await lab.DockerAsync(1, "run", "--network", "net", "busybox:local", "sh", "-c", retried), Is.EqualTo("ok\n"));
     }
 }

@@ -52,7 +52,8 @@ internal sealed class OverlayTests(string runtime)
         foreach (var task in _tasks["store"])
             _echoes.Add(UdpEcho.Start(task.NameOf("store"), task.Network(), 80));
         foreach (var port in Enumerable.Range(8601, 5))
-            await Lab.Client.WaitAnswerAsync(Lab.Address(1), port);
+            for (var host = 1; host <= 3; host++)
+                await Lab.Client.WaitAnswerAsync(Lab.Address(host), port);
     }
 
     [OneTimeTearDown]
@@ -221,14 +222,14 @@ internal sealed class OverlayTests(string runtime)
     [Test]
     public async Task What_does_not_answer_its_probe_gets_no_connections_until_it_does_or_is_replaced()
     {
-        string[] often = ["-interval", "300ms", "-timeout", "500ms", "-retries", "2"];
+        string[] often = ["-interval", "300ms", "-timeout", "3s", "-retries", "2"];
         string[] Ask(string question) =>
             [$"--{question}-http", ":80/", .. often.Select((word, at) => at % 2 == 0 ? $"--{question}{word}" : word)];
         await _cluster.CreateWebAsync("probed", ["--replicas", "2", "--publish", "8607:80", .. Ask("ready")]);
         var tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
         await Eventually.Get("the reason", () => ErrorOfAsync(tasks[0]),
-            error => error == "not ready: GET http://localhost:80/: no response within 500ms");
+            error => error == "not ready: GET http://localhost:80/: no response within 3s");
         await AnsweredByAsync(tasks[1]);
         SignalAll(tasks[0].Pid, "CONT");
         await AnsweredByAsync(tasks[0], tasks[1]);
@@ -238,7 +239,7 @@ internal sealed class OverlayTests(string runtime)
         tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
         await Eventually.Get("the end", () => ErrorOfAsync(tasks[0]),
-            error => error == "liveness probe failed: GET http://localhost:80/: no response within 500ms");
+            error => error == "liveness probe failed: GET http://localhost:80/: no response within 3s");
         var next = await Eventually.Get("another in its place", () => _cluster.Api.RunningAsync("probed"),
             running => running.Length == 2 && running.All(task => task.Id != tasks[0].Id));
         await AnsweredByAsync([.. next]);

@@ -70,8 +70,8 @@ internal sealed class SilenceTests
     [Test]
     public async Task A_host_that_says_nothing_is_suspect_then_lost_and_ready_when_it_is_back()
     {
-        Programs.Kill(_worker.Pid, "STOP");
         var start = TimeProvider.System.GetTimestamp();
+        Programs.Kill(_worker.Pid, "STOP");
         await WorkerAsync("unknown");
         await WorkerAsync("down");
         var took = TimeProvider.System.GetElapsedTime(start);

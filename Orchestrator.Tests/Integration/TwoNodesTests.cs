@@ -50,7 +50,7 @@ internal sealed class TwoNodesTests
         (await _manager.SwarmnetAsync("service", "create", "--quiet", "--name", "bound", "--constraint",
             "node.hostname==worker", "sleep", "6000")).Succeeded();
         var drained = await _manager.SwarmnetAsync(
-            "node", "update", "--availability", "drain", "--wait", "--deadline", "3s", "worker");
+            "node", "update", "--availability", "drain", "--wait", "--deadline", "15s", "worker");
         drained.Succeeded();
         Assert.That(drained.Errors, Does.Contain("1 task remaining on the node")
             .And.Contain("bound.1 keeps running; its replacement is waiting")

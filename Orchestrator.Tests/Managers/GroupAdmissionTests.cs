@@ -205,10 +205,14 @@ public sealed class GroupAdmissionTests
     [Test]
     public async Task Without_a_leader_the_search_ends_and_says_what_it_heard()
     {
-        var client = new GroupClient(Founder.Connector, TimeProvider.System) { Limit = TimeSpan.FromMilliseconds(500) };
+        var time = new FakeTimeProvider();
+        var client = new GroupClient(Founder.Connector, time) { Chance = new Chance(() => 0) };
         var silent = (await Assert.ThrowsAsync<GroupException>(() => client.AskAsync([], default)))!;
         Assert.That(silent.Message, Does.Contain("no other manager"));
-        var why = (await Assert.ThrowsAsync<GroupException>(() => client.AskAsync(["no address", Joiner.Address], default)))!;
+        var search = client.AskAsync(["no address", Joiner.Address], default);
+        await time.UntilTimerAsync(TimeSpan.FromMilliseconds(100)); // the pause after the first round
+        time.Advance(client.Limit);
+        var why = (await Assert.ThrowsAsync<GroupException>(() => search))!;
         Assert.That(why.Failure, Is.EqualTo(GroupFailure.NoLeader));
         Assert.That(why.Message, Does.Contain("not ready yet"));
     }

@@ -147,7 +147,7 @@ public sealed class DnsForwarderTests
     private async Task<DnsAnswer> AskAsync(string name, params IPEndPoint[] servers)
     {
         var query = DnsQuery.Parse(DnsMessages.Ask(name, DnsMessages.A))!;
-        return DnsMessages.Read(await Forwarder(TimeProvider.System, servers).AskAsync(query, isStream: false, default));
+        return DnsMessages.Read(await Forwarder(new FakeTimeProvider(), servers).AskAsync(query, isStream: false, default));
     }
 
     private static DnsQuery Query => DnsQuery.Parse(DnsMessages.Ask("example.com", DnsMessages.A))!;
@@ -158,7 +158,7 @@ public sealed class DnsForwarderTests
         File.WriteAllText(path, "");
         var log = new HelperLog(Path.Combine(_directory, "log"), TimeProvider.System);
         var file = new HelperFile<ImmutableArray<IPEndPoint>>(path, [], _ => [.. servers], log);
-        return new DnsForwarder(file, new Chance(), time);
+        return new DnsForwarder(file, new Chance(() => 0.5), time);
     }
 
     /// <summary>Answers each question with these messages, until the test ends.</summary>

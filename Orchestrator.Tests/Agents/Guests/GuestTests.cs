@@ -246,7 +246,9 @@ public sealed class GuestTests : IAsyncDisposable
     /// <returns>the line that comes back; empty when none does</returns>
     private async Task<string> AskAsync(string question)
     {
-        await Eventually.True("a socket", () => File.Exists(SocketPath));
+        // The file exists before the socket listens. The flags 00010000 mark a listening socket.
+        await Eventually.True("a listening socket", () => File.ReadLines("/proc/net/unix").Any(line =>
+            line.EndsWith(SocketPath, StringComparison.Ordinal) && line.Contains(" 00010000 ", StringComparison.Ordinal)));
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(SocketPath));
         await using var stream = new NetworkStream(socket);

@@ -1,3 +1,5 @@
+using Orchestrator.Tests.Security;
+
 namespace Orchestrator.Tests.Cli.Commands;
 
 [TestFixture]
@@ -127,7 +129,9 @@ public sealed class ListingTests
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", Services.Trim('[', ']')).On("GET /services", Services).On("GET /nodes", Nodes).On("GET /tasks", Tasks);
-        var outcome = await CliRun.RunAsync(daemon, "service", "ps", "web");
+        var outcome = await CliRun.RunAsync(
+            context => context with { Clock = new StoppedClock(new QuickClock().GetUtcNow()) },
+            ["-H", daemon.Address, "service", "ps", "web"]);
         var lines = outcome.Out.Split('\n');
         Assert.That(outcome.Error, Is.Empty);
         Assert.That(lines[1], Does.StartWith("new       web.1").And.Contains("Pending 10 minutes ago")

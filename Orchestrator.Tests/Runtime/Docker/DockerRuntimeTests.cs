@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Runtime.Docker;
 
@@ -54,7 +55,7 @@ public sealed class DockerRuntimeTests
                  {"Id":"sha256:4","RepoTags":[],"RepoDigests":["10.0.0.1:5000/pinned@DIGEST"]},{"Id":"sha256:3","RepoTags":null},{"Id":"LONG"}]
                 """.Replace("LONG", new string('x', 300), StringComparison.Ordinal)
                     .Replace("DIGEST", digest, StringComparison.Ordinal)));
-        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+        await using var runtime = RuntimeTasks.Runtime(engine.Client(time: new FakeTimeProvider()));
         string[] expected =
         [
             "10.0.0.1:5000/app", "10.0.0.1:5000/app:1", "10.0.0.1:5000/bare", "10.0.0.1:5000/pinned", "redis", "redis:7",
@@ -128,7 +129,7 @@ public sealed class DockerRuntimeTests
             : busy && context.Request.Path.Value.EndsWith("/info", StringComparison.Ordinal) ? context.Hang()
             : IsOfImages(context) ? context.Json("[]")
             : context.Json("""{"ServerVersion":"20.10.24","NCPU":2,"MemTotal":1024}"""));
-        await using var runtime = RuntimeTasks.Runtime(engine.Client());
+        await using var runtime = RuntimeTasks.Runtime(engine.Client(time: new FakeTimeProvider()));
         var before = await runtime.DescribeAsync(default);
         busy = true;
         var after = await runtime.DescribeAsync(default).WaitAsync(Patience);

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Cli.Commands.Stacks;
 
@@ -257,7 +258,11 @@ public sealed class StackDeployTests
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("GET /nodes", "[]")
             .On("GET /tasks", $"[{Task("web1")},{Task("db1", "pending", "no suitable node")}]");
-        var outcome = await folder.RunAsync("deploy --resolve-image never -q --timeout 5s shop");
+        var clock = new FakeTimeProvider();
+        var running = folder.RunAsync("deploy --resolve-image never -q --timeout 5s shop", clock, default);
+        await clock.UntilTimerAsync(TimeSpan.FromMilliseconds(500)); // the pause after the first poll
+        clock.Advance(TimeSpan.FromSeconds(5));
+        var outcome = await running;
         Assert.That(outcome.ExitCode, Is.EqualTo(6));
         Assert.That(outcome.Error, Does.Contain("stack shop has not converged within 5s: ").And.Contain(" of 2 services converged\n")
             .And.Contain("  shop_db: 0 of 1 tasks\n    1/1: no suitable node\n"));

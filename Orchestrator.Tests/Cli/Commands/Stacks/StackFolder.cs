@@ -12,9 +12,12 @@ internal sealed class StackFolder(string address, string compose)
     public string Input { get; init; } = "";
 
     /// <param name="line">what follows <c>swarmnet stack</c></param>
-    public Task<CliOutcome> RunAsync(string line, CancellationToken ct = default) => CliRun.RunAsync(
+    public Task<CliOutcome> RunAsync(string line, CancellationToken ct = default) => RunAsync(line, null, ct);
+
+    public Task<CliOutcome> RunAsync(string line, TimeProvider? clock, CancellationToken ct) => CliRun.RunAsync(
         context => context with
         {
+            Clock = clock ?? context.Clock,
             Folder = Path,
             Variable = name => name == "HOME" ? "/home/ann" : null,
             ReadFile = path => Files.TryGetValue(System.IO.Path.GetRelativePath(Path, path), out var text)
