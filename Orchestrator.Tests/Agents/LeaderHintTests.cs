@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Model;
-using Orchestrator.Security;
 
 namespace Orchestrator.Tests.Agents;
 

@@ -29,7 +29,8 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     {
         var found = CommandFinder.Find(root, GlobalOptions.Read(before).Rest);
         if (found.Entry.Build is not { } build)
-            return Task.FromResult(found.Rest.Count > 0 ? OfHostCommand(found, typed) : OfGroup(found, typed));
+            return Task.FromResult<IReadOnlyList<string>>(
+                found.Rest.Count > 0 ? OfHostCommand(found, typed) : OfGroup(found, typed));
         var command = build();
         if (Awaiting(command, before) is { } option)
             return option.Name switch
@@ -45,7 +46,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             : ArgumentsAsync(command, found.Rest.Count);
     }
 
-    private IReadOnlyList<string> OfGroup(FoundCommand found, string typed) =>
+    private string[] OfGroup(FoundCommand found, string typed) =>
         typed.StartsWith('-') && found.Depth == 0
         ? GlobalFlags
         : [
@@ -53,7 +54,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             .. found.Depth == 0 ? HostCommands.Select(host => host.Name) : [],
         ];
 
-    private IReadOnlyList<string> OfHostCommand(FoundCommand found, string typed)
+    private string[] OfHostCommand(FoundCommand found, string typed)
     {
         if (found.Depth > 0 || HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is not { } command)
             return [];
