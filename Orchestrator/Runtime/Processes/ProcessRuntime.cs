@@ -117,6 +117,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
         await _health.RemoveAsync(containerId);
         await _ending.StopAsync(plan with { StopSignal = Native.SigKill }, TimeSpan.Zero, ct);
         TaskEnding.KillLeftovers(plan);
+        await _ending.WaitForShimAsync(plan, ct);
         var directory = _states.At(containerId);
         try
         {

@@ -12,18 +12,27 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
     /// </summary>
     private static readonly TimeSpan KillPatience = TimeSpan.FromSeconds(20);
 
+    /// <summary>A shim on a full disk exits only when its directory is removed.</summary>
+    private static readonly TimeSpan ShimExitTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Signal, grace, SIGKILL; completes when the task has ended.</summary>
     internal async Task StopAsync(ProcessPlan plan, TimeSpan grace, CancellationToken ct)
     {
         if (!IsRunning(plan))
             return;
-        if (Signal(plan, plan.StopSignal) && await EndsWithinAsync(plan, grace, ct))
+        if (Signal(plan, plan.StopSignal) && await EndsWithinAsync(() => IsRunning(plan), grace, ct))
             return;
         Kill(plan);
-        if (!await EndsWithinAsync(plan, KillPatience, ct))
+        if (!await EndsWithinAsync(() => IsRunning(plan), KillPatience, ct))
             throw new RuntimeException(
                 RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
     }
+
+    /// <summary>The shim writes its last file after the task has ended. A removal before that would leak it.</summary>
+    internal Task WaitForShimAsync(ProcessPlan plan, CancellationToken ct) =>
+        RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { } run
+            ? EndsWithinAsync(() => run.ShimLives, ShimExitTimeout, ct)
+            : Task.CompletedTask;
 
     /// <summary>
     /// Kills the task's group; the shim then kills the rest. Without a shim, everything that is known to be the task's.
@@ -63,10 +72,10 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
 
     private bool IsRunning(ProcessPlan plan) => states.Observe(plan).State == ContainerState.Running;
 
-    private async Task<bool> EndsWithinAsync(ProcessPlan plan, TimeSpan limit, CancellationToken ct)
+    private async Task<bool> EndsWithinAsync(Func<bool> isRunning, TimeSpan limit, CancellationToken ct)
     {
         var begin = time.GetTimestamp();
-        while (IsRunning(plan))
+        while (isRunning())
         {
             if (time.GetElapsedTime(begin) >= limit)
                 return false;
