@@ -95,11 +95,13 @@ public sealed class HookPlanTests
         answer = _ =>
         {
             requests.Add((now - Start).TotalSeconds);
-            return Refused with { Pause = TimeSpan.FromSeconds(90) };
+            return Refused with { Status = 429, Pause = TimeSpan.FromSeconds(90) };
         };
         for (Run(); now - Start < TimeSpan.FromSeconds(360); Run())
             now = wakeAt!.Value;
         Assert.That(requests.Distinct(), Is.EqualTo(new[] { 0, 90, 180, 270, 360 }));
+        probing = HookProbing.Resuming(progress);
+        Assert.That(Run(), Is.Empty, "nor by a new leader");
     }
 
     [Test]

@@ -42,7 +42,7 @@ internal sealed class HookLine(HookContext context)
     {
         // What is not written yet counts, unless somebody has changed the hook meanwhile.
         if (_hook?.Meta.Version != stored.Meta.Version)
-            (_hook, _probing, _isUnwritten) = (stored, default, false);
+            (_hook, _probing, _isUnwritten) = (stored, HookProbing.Resuming(stored.Progress), false);
         _seen = state.Events;
         _probing = _probing with { FollowsRejection = false };
         var plan = new HookPlan(state.Events, FilterOf(stored));

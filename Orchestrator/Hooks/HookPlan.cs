@@ -45,6 +45,10 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     /// <summary>The receiver sent <c>Retry-After</c>, so the stuck event is not retried early.</summary>
     public bool IsThrottled { get; init; }
 
+    /// <summary>The header is not stored, so it is assumed for the statuses that usually carry it.</summary>
+    public static HookProbing Resuming(HookProgress stored) =>
+        new() { IsThrottled = stored.Stuck?.Status is 429 or 503 };
+
     public HookProbing After(HookSend send, HookAnswer answer, DateTimeOffset now) => send.Reason switch
     {
         HookReason.Next or HookReason.Probe when answer.IsTaken => default,
