@@ -48,21 +48,21 @@ public static class CliApplication
         var found = CommandFinder.Find(Commands.Catalog.Root, words);
         if (found is { Entry.Build: null, Rest: ["help", _, ..] })
         {
-            words = [.. words.Take(found.Depth), .. found.Rest.Skip(1), "--help"];
-            found = CommandFinder.Find(Commands.Catalog.Root, words);
+            options = options with { Help = true };
+            found = CommandFinder.Find(Commands.Catalog.Root, [.. words.Take(found.Depth), .. found.Rest.Skip(1)]);
         }
         if (found.Entry.Build is { } build)
             return RunAsync(build(), found, options, context, ct);
         if (found.Depth == 0 && found.Rest.Count > 0
             && context.HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is { } command)
-            return RunHostAsync(command, found.Rest.Skip(1).ToList(), context, ct);
+            return RunHostAsync(command, found.Rest.Skip(1).ToList(), options.Help, context, ct);
         return Task.FromResult(CommandFinder.ShowGroup(found, context));
     }
 
     private static Task<int> RunAsync(
         CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
     {
-        var words = options.Help ? ["--help", .. found.Rest] : found.Rest;
+        var words = options.Help ? ["--help"] : found.Rest;
         var normal = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument).Read(words);
         if (normal.HelpRequested)
             return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
@@ -76,7 +76,7 @@ public static class CliApplication
     }
 
     private static Task<int> RunHostAsync(
-        Command command, List<string> words, CliContext context, CancellationToken ct)
+        Command command, List<string> words, bool help, CliContext context, CancellationToken ct)
     {
         var path = command.Name;
         while (words.Count > 0 && command.Subcommands.FirstOrDefault(sub => sub.Name == words[0]) is { } next)
@@ -87,7 +87,7 @@ public static class CliApplication
         }
         if (command.Subcommands.Count > 0 && words is [var typed, ..] && !typed.StartsWith('-'))
             throw CliException.Usage($"unknown command: swarmnet {path} {typed}", null, $"See: swarmnet {path} --help");
-        var normal = new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(words);
+        var normal = new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(help ? ["--help"] : words);
         return normal.HelpRequested
             ? Task.FromResult(HelpWriter.WriteCommand(context.Out, command, path, aliases: []))
             : InvokeAsync(command, path, normal, context with { HandleSignals = false }, ct);
