@@ -278,7 +278,7 @@ public sealed class DockerRuntimeTests
             if (connections == 3)
                 break;
         }
-        Assert.That(all, Is.InRange(1, 3));
+        Assert.That(all, Is.InRange(1, 5), "one for each of three connections and two disconnections, unless coalesced");
         var sinces = engine.Requests.Where(request => request.Contains("/events", StringComparison.Ordinal))
             .Select(request => request.Split('&')[0].Split("since=")[1]).ToArray();
         Assert.That(sinces, Has.Length.EqualTo(3));
