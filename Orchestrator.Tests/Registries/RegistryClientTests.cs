@@ -66,9 +66,9 @@ public sealed class RegistryClientTests
     }
 
     [TestCase(RegistryDoor.Basic, null, "authentication required")]
-    [TestCase(RegistryDoor.Basic, "wrong", "invalid credentials")]
+    [TestCase(RegistryDoor.Basic, "wrong", "invalid credentials, or no access to this repository")]
     [TestCase(RegistryDoor.Token, null, "authentication required")]
-    [TestCase(RegistryDoor.Token, "wrong", "invalid credentials")]
+    [TestCase(RegistryDoor.Token, "wrong", "invalid credentials, or no access to this repository")]
     public async Task Who_is_not_let_in_is_told_so_without_the_password(RegistryDoor door, string? password, string reason)
     {
         await using var server = await RegistryServer.StartAsync(door);

@@ -24,8 +24,8 @@ public static class ExitCode
         new(Usage, "invalid command, flag, value or Compose file; nothing was sent"),
         new(NotFound, "no such service, task, node, network, secret or config"),
         new(Conflict, "name already taken, object in use, or concurrent modification"),
-        new(Unreachable, "no daemon at the address, no permission on its socket, not a manager, or no response"),
-        new(NotConverged, "accepted, but paused, rolled back or not running within --timeout"),
+        new(Unreachable, "no daemon at the address, no permission on its socket, not a manager, or no leader"),
+        new(NotConverged, "paused, rolled back or not running within --timeout, or the daemon did not respond"),
         new(Changes, "a dry run of a stack found changes"),
         new(Interrupted, "interrupted with Ctrl-C; the operation continues in the background"),
     ];

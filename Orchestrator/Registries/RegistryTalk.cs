@@ -139,7 +139,7 @@ internal sealed class RegistryTalk(
         var reason = status switch
         {
             401 when credentials is null or { IsEmpty: true } => "authentication required",
-            401 => "invalid credentials",
+            401 => "invalid credentials, or no access to this repository",
             429 => "too many requests",
             _ => ReasonOf(await ReadAsync(response, ct)) ?? $"HTTP status {status}",
         };

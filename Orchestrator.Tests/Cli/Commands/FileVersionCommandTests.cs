@@ -47,7 +47,7 @@ public sealed class FileVersionCommandTests
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /secrets/db/versions", Before);
         Assert.That((await RunAsync(daemon, command)).Out, Is.EqualTo(
-            "Nothing was changed. New data would become version 3. Services that would be updated: api, web\n"));
+            "Nothing was changed. The update would create version 3. Services that would be updated: api, web\n"));
         Assert.That(daemon.Seen, Has.Count.EqualTo(1));
     }
 

@@ -28,7 +28,7 @@ public sealed record ServiceExplanationDto
     /// <summary>All of them.</summary>
     public int FailingTasks { get; set; }
 
-    /// <summary>The first tasks that fail their readiness probe; null when there is none.</summary>
+    /// <summary>The first tasks that get no connections because of an error; null when there is none.</summary>
     public IReadOnlyList<UnreadyTaskDto>? Unready { get; set; }
 
     public int UnreadyTasks { get; set; }

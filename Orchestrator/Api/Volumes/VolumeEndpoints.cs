@@ -25,7 +25,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
         node is not null ? writes.ResetTo(node, http.Argument("copy"))
-        : http.Request.Query.ContainsKey("copy") ? throw ApiException.Bad("--copy requires --node")
+        : http.Request.Query.ContainsKey("copy") ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
         : writes.Reset());
 
     private Task ListAsync(HttpContext http)

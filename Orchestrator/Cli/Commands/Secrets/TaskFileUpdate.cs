@@ -79,7 +79,7 @@ internal static class TaskFileUpdate
         if (run.IsOn("--dry-run"))
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);
-            run.Out.WriteLine($"Nothing was changed. New data would become version {before[0].Number + 1}."
+            run.Out.WriteLine($"Nothing was changed. The update would create version {before[0].Number + 1}."
                 + Names(" Services that would be updated: ", followers));
             return ExitCode.Ok;
         }
