@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
@@ -18,7 +17,7 @@ internal sealed class TaskStepperPropertyTests
         var story = Play(events);
         var states = story.Reported.Select(status => (int)status.State).ToList();
         return states.Order().SequenceEqual(states);
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Test]
     public void An_ended_task_and_one_that_shall_end_are_never_started() => Prop.ForAll<int[]>(events =>
@@ -32,7 +31,7 @@ internal sealed class TaskStepperPropertyTests
         };
         Play(events, story);
         return !wrong;
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Test]
     public void Shutdown_always_ends_in_no_running_container() => Prop.ForAll<int[]>(events =>
@@ -42,7 +41,7 @@ internal sealed class TaskStepperPropertyTests
         story.Want(TaskState.Shutdown);
         story.After(TimeSpan.FromMinutes(1));
         return story.Container?.State != ContainerState.Running && (story.Forgotten || story.Status.State.IsTerminal());
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     [Test]
     public void A_dropped_task_leaves_nothing_behind() => Prop.ForAll<int[]>(events =>
@@ -52,7 +51,7 @@ internal sealed class TaskStepperPropertyTests
         story.Drop();
         story.After(TimeSpan.FromMinutes(1));
         return story.Container is null && story.Forgotten;
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     private static TaskStory Play(int[] events, TaskStory? story = null)
     {

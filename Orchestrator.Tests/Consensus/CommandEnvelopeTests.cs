@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Consensus;
 
 public sealed class CommandEnvelopeTests
 {
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public bool What_is_written_is_read(ulong client, ulong sequence, bool retry, byte[] command)
     {
         var envelope = new CommandEnvelope

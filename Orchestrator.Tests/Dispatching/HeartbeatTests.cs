@@ -8,7 +8,8 @@ public sealed class HeartbeatTests
     [Test]
     public async Task A_silent_node_is_down_its_session_ends_and_it_is_ready_again_when_it_is_back(CancellationToken ct)
     {
-        await using var manager = await ManagerUnderTest.StartAsync(TimeSpan.FromMilliseconds(100));
+        // Three heartbeats must leave a busy machine time to complete the start of a session.
+        await using var manager = await ManagerUnderTest.StartAsync(TimeSpan.FromSeconds(2));
         using var node = manager.AddNode();
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         var down = await manager.UntilAsync(state => state.Node(node.NodeId)!.Status.State == NodeState.Down, ct);

@@ -14,7 +14,7 @@ public sealed class ManagerDeciderProperties
 {
     private const int MostSteps = 60;
 
-    [ForAll(MaxTest = 3000)]
+    [ForAll(MaxTest = 3000, Replay = SeededProperties.Replay)]
     public void Every_group_comes_to_rest_without_losing_its_quorum(int seed)
     {
         var view = RandomView(new Random(seed));

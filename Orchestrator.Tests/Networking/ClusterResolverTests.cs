@@ -1,5 +1,4 @@
 using System.Net;
-using FsCheck;
 using FsCheck.Fluent;
 using Orchestrator.Networking.Dns;
 using Orchestrator.Primitives;
@@ -159,7 +158,7 @@ public sealed class ClusterResolverTests
         foreach (var message in messages)
             if (Decide("10.0.1.5", message).Reply is { } reply)
                 Assert.That(reply, Has.Length.InRange(12, 1232));
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 
     private static DnsAnswer Answer(string asker, byte[] message) => DnsMessages.Read(Decide(asker, message).Reply!);
 

@@ -1,5 +1,4 @@
 using System.Text;
-using FsCheck;
 using FsCheck.Fluent;
 using Orchestrator.Networking.DockerPlugin;
 
@@ -45,5 +44,5 @@ public sealed class PluginRequestTests
             catch (FormatException)
             {
             }
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 }

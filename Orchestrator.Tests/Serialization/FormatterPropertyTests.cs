@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Serialization;
 /// <summary>Whatever the value is, it comes back.</summary>
 public sealed class FormatterPropertyTests
 {
-    [ForAll(MaxTest = 1000)]
+    [ForAll(MaxTest = 1000, Replay = SeededProperties.Replay)]
     public void Integers(long a, ulong b, int c, uint d)
     {
         // FsCheck's numbers are small: the multiplications spread them over all sizes.
@@ -23,14 +23,14 @@ public sealed class FormatterPropertyTests
         AssertReturns((byte)(c * 13));
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Numbers_with_fractions_and_booleans(double number, bool flag)
     {
         AssertReturns(number);
         AssertReturns(flag);
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Strings(string? text)
     {
         // A string with half a surrogate pair has no UTF-8.
@@ -39,7 +39,7 @@ public sealed class FormatterPropertyTests
         AssertReturns(new TaskId(valid));
     }
 
-    [ForAll(MaxTest = 1000)]
+    [ForAll(MaxTest = 1000, Replay = SeededProperties.Replay)]
     public void Moments_and_durations(DateTimeOffset moment, TimeSpan duration, ushort ticks)
     {
         var precise = moment.UtcTicks < DateTimeOffset.MaxValue.UtcTicks - ticks ? moment.AddTicks(ticks) : moment;
@@ -47,7 +47,7 @@ public sealed class FormatterPropertyTests
         AssertReturns(duration);
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Nullable_values(int? number, DateTimeOffset? moment, bool? flag)
     {
         AssertReturns(number);
@@ -56,10 +56,10 @@ public sealed class FormatterPropertyTests
         AssertReturns(number is { } n ? (DayOfWeek)(n % 7) : (DayOfWeek?)null);
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Enums_with_and_without_a_name(int number) => AssertReturns((TaskState)number);
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Binary_data(byte[]? bytes)
     {
         var memory = AnySerializer.Deserialize<ReadOnlyMemory<byte>>(
@@ -67,10 +67,10 @@ public sealed class FormatterPropertyTests
         Assert.That(memory.ToArray(), Is.EqualTo(bytes ?? []));
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Arrays(int?[]? items) => AssertReturns(ImmutableArray.Create(items ?? []));
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void String_maps(Dictionary<int, int> items)
     {
         var map = items.ToImmutableSortedDictionary(i => $"k{i.Key}", i => $"{i.Value}", StringComparer.Ordinal);
@@ -79,7 +79,7 @@ public sealed class FormatterPropertyTests
         Assert.That(AnySerializer.Serialize(otherOrder), Is.EqualTo(AnySerializer.Serialize(map)));
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Records(long cpus, long memory, string? kind, long count)
     {
         var valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(kind ?? ""));
@@ -91,7 +91,7 @@ public sealed class FormatterPropertyTests
         Assert.That(back.Generic, Is.EqualTo(new[] { item, item }));
     }
 
-    [ForAll]
+    [ForAll(Replay = SeededProperties.Replay)]
     public void Unions(ulong number)
     {
         AssertReturns<ManagerMessage>(new StatusReceipt { Number = number });

@@ -33,7 +33,7 @@ public sealed class SyntaxTests
     [Test]
     public void A_printed_duration_is_read_back_the_same() => Prop.ForAll(
         Gen.Choose(0, int.MaxValue).Select(n => (long)n * n).ToArbitrary(),
-        nanoseconds => DurationSyntax.ParseNanoseconds(DurationSyntax.Format(nanoseconds)) == nanoseconds).QuickCheckThrowOnFailure();
+        nanoseconds => DurationSyntax.ParseNanoseconds(DurationSyntax.Format(nanoseconds)) == nanoseconds).CheckSeeded();
 
     [TestCase("0", 0)]
     [TestCase("4096", 4096)]
@@ -75,7 +75,7 @@ public sealed class SyntaxTests
     [Test]
     public void Single_quoted_words_are_read_back_the_same() => Prop.ForAll<NonEmptyString[]>(words =>
         ShellWords.Split(string.Join(' ', words.Select(word => "'" + word.Get.Replace("'", "'\\''") + "'")))
-            .SequenceEqual(words.Select(word => word.Get))).QuickCheckThrowOnFailure();
+            .SequenceEqual(words.Select(word => word.Get))).CheckSeeded();
 
     [TestCase("80", "0:80/tcp")]
     [TestCase("8080:80", "8080:80/tcp")]

@@ -11,7 +11,7 @@ public sealed class MembershipProperties
 {
     private const int MostIds = 5;
 
-    [ForAll(MaxTest = 500)]
+    [ForAll(MaxTest = 500, Replay = SeededProperties.Replay)]
     public void What_is_agreed_is_the_largest_number_that_a_majority_has(byte[] reached)
     {
         var values = reached.Select(value => (ulong)value).ToArray();
@@ -48,7 +48,7 @@ public sealed class MembershipProperties
         Assert.That((moved with { Incarnation = 8 }).IsOneStepFrom(before), Is.False);
     }
 
-    [ForAll(MaxTest = 500)]
+    [ForAll(MaxTest = 500, Replay = SeededProperties.Replay)]
     public void A_membership_comes_back_from_its_bytes(ushort shape, string? node)
     {
         var membership = Of(shape);
@@ -59,7 +59,7 @@ public sealed class MembershipProperties
         Assert.That(MembershipCodec.Encode(MembershipCodec.Decode(bytes)), Is.EqualTo(bytes));
     }
 
-    [ForAll(MaxTest = 2000)]
+    [ForAll(MaxTest = 2000, Replay = SeededProperties.Replay)]
     public void Other_bytes_are_refused_and_nothing_else_happens(ushort shape, ushort at, byte value)
     {
         var bytes = MembershipCodec.Encode(Of(shape));

@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
@@ -158,5 +157,5 @@ internal sealed class TemplateExpanderTests
 
     [Test]
     public void No_text_makes_validation_throw() => Prop.ForAll<string?>(text =>
-        TemplateExpander.Validate("{{" + text) != "").QuickCheckThrowOnFailure();
+        TemplateExpander.Validate("{{" + text) != "").CheckSeeded();
 }

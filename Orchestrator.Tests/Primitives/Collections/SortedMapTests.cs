@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Tests.Builders;
@@ -71,7 +70,7 @@ public sealed class SortedMapTests
             foreach (var key in keys)
                 builder[key] = true;
             return builder.ToImmutable().Keys.SequenceEqual(keys.Order(StringComparer.Ordinal));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Test]
     public void A_map_of_maps_leaves_out_empty_ones_and_keeps_what_was_handed_out()
