@@ -87,7 +87,7 @@ install_prerequisites() {
 }
 
 build_native() {
-  required_step native-build scripts/publish.sh
+  required_step native-build nice -n 10 scripts/publish.sh # yields to the tests that run beside it
   export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
 }
 

@@ -31,8 +31,8 @@ internal sealed class Relay : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        _listener.Stop();
         await _work;
+        _listener.Stop();
         _stop.Dispose();
     }
 
@@ -55,7 +55,14 @@ internal sealed class Relay : IAsyncDisposable
         using var manager = new TcpClient();
         using (agent)
         {
-            await manager.ConnectAsync(_target, _stop.Token);
+            try
+            {
+                await manager.ConnectAsync(_target, _stop.Token);
+            }
+            catch (Exception e) when (e is SocketException or OperationCanceledException)
+            {
+                return; // the test is over, and its manager is gone
+            }
             await Task.WhenAny(
                 PumpAsync(agent.GetStream(), manager.GetStream(), isFromAgent: true),
                 PumpAsync(manager.GetStream(), agent.GetStream(), isFromAgent: false));

@@ -113,14 +113,15 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_flood_of_joins_is_slowed_down(CancellationToken ct)
+    public void A_flood_of_joins_is_slowed_down()
     {
-        using var client = manager.ClientOf(null);
-        var statuses = new List<HttpStatusCode>();
-        for (var i = 0; i < 400 && !statuses.Contains(HttpStatusCode.TooManyRequests); i++)
-            statuses.Add((await PostAsync(client, ClusterPaths.Join, new JoinRequest { Token = "x" }, ct)).StatusCode);
-        Assert.That(statuses[..100], Is.All.EqualTo(HttpStatusCode.BadRequest));
-        Assert.That(statuses, Does.Contain(HttpStatusCode.TooManyRequests));
+        var time = new FakeTimeProvider();
+        var context = new DispatchingContext(manager.Store, manager.Proposer, time, IdSource.Secure);
+        var admission = new Admission(context, new NodeWriter(context), NullLogger.Instance);
+        int Join() => Assert.Throws<RefusedException>(() => admission.RequireJoinToken("x"))!.Status;
+        Assert.That(Enumerable.Range(0, 101).Select(_ => Join()).ToArray(), Is.EqualTo(Enumerable.Repeat(400, 100).Append(429)));
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.That(Enumerable.Range(0, 21).Select(_ => Join()).ToArray(), Is.EqualTo(Enumerable.Repeat(400, 20).Append(429)));
     }
 
     [Test]
