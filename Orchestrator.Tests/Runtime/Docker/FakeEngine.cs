@@ -64,7 +64,8 @@ internal static class FakeAnswers
     {
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/json";
-        return context.Response.WriteAsync(json);
+        // After a write to a 204 response, even an empty one, Kestrel cuts the connection that the client will reuse.
+        return json.Length == 0 ? Task.CompletedTask : context.Response.WriteAsync(json);
     }
 
     public static Task Refuse(this HttpContext context, int status, string message) =>
