@@ -56,7 +56,7 @@ public sealed class ClusterLevelTests
     public async Task Proposing_a_kind_that_an_older_manager_does_not_know_is_refused()
     {
         var group = new FakeGroup { Status = FakeGroup.Of("host1", Member("host1", 9), Member("host2", 4)) };
-        var manager = new ManagerContext(_store, null!, group, null!, TimeProvider.System, IdSource.Secure) { Stats = null! };
+        var manager = new ManagerContext(_store, null!, group, null!, TimeProvider.System, IdSource.Secure) { Stats = null!, Streams = null! };
         var secret = new Secret { Id = new FileId("1"), Name = "db" };
         var refusal = await Assert.ThrowsAsync<ApiException>(
             () => manager.UntilAcceptedAsync(_ => [Change.Create(secret)], CancellationToken.None));
@@ -75,7 +75,7 @@ public sealed class ClusterLevelTests
     {
         var group = new FakeGroup { Status = FakeGroup.Of("host1", members) };
         ClusterLevel.Require(
-            new ManagerContext(_store, null!, group, null!, TimeProvider.System, IdSource.Secure) { Stats = null! },
+            new ManagerContext(_store, null!, group, null!, TimeProvider.System, IdSource.Secure) { Stats = null!, Streams = null! },
             Formats.Networks, "networks");
     }
 }

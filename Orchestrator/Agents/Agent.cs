@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Agents.Guests;
+using Orchestrator.Agents.Images;
 using Orchestrator.Agents.Joining;
 using Orchestrator.Agents.Sessions;
 using Orchestrator.Agents.Streams;
@@ -32,6 +33,7 @@ public sealed partial class Agent : IDisposable
     private readonly EngineNetworkKeeper _engineNetworks;
     private readonly GuestLoops _guests;
     private readonly VolumeAgent _volumes;
+    private readonly ImageAgent _images;
     private readonly TaskMeter _meter;
     private readonly StreamServer _streams;
     private readonly ILogger _log;
@@ -55,7 +57,8 @@ public sealed partial class Agent : IDisposable
         });
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
-        _streams = new StreamServer(context, new StreamHandlers(context, runners).For);
+        _images = new ImageAgent(context);
+        _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
         _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
         _roster = new ManagerRoster(context.Options.Managers, context.Options.HeardManagers);

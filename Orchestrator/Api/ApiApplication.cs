@@ -66,6 +66,8 @@ public static class ApiApplication
         new NodeEndpoints(context).Map(app);
         new ServiceEndpoints(context).Map(app);
         new TaskEndpoints(context).Map(app);
+        new TaskAccessEndpoints(context).Map(app);
+        new ClusterImageEndpoints(context).Map(app);
         new NetworkEndpoints(context).Map(app);
         new TaskFileEndpoints(context, FileKind.Secret).Map(app);
         new TaskFileEndpoints(context, FileKind.Config).Map(app);

@@ -10,4 +10,6 @@ public sealed record ManagerContext(
     StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids)
 {
     public required ITaskStats Stats { get; init; }
+
+    public required INodeStreams Streams { get; init; }
 }

@@ -49,6 +49,11 @@ public enum InviteOutcome
 /// <summary>The manager's first frame on a stream. It selects the agent's handler.</summary>
 [Union(0, typeof(LogStreamRequest))]
 [Union(1, typeof(StatsStreamRequest))]
+[Union(2, typeof(EngineStreamRequest))]
+[Union(3, typeof(ExecStreamRequest))]
+[Union(4, typeof(CopyStreamRequest))]
+[Union(5, typeof(PortStreamRequest))]
+[Union(6, typeof(ImageStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>
@@ -67,6 +72,10 @@ public sealed record LogStreamRequest : StreamRequest
 
     [Key(1)] public LogOptions Options { get; init; } = new();
 }
+
+/// <summary>The stream is a connection to the socket of the node's Docker engine.</summary>
+[MessagePackObject]
+public sealed record EngineStreamRequest : StreamRequest;
 
 /// <summary>The agent sends one <see cref="TaskStats"/> frame for each task that it can measure.</summary>
 [MessagePackObject]

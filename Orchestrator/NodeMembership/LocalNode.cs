@@ -314,6 +314,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
     {
         Stats = manager.Output,
+        Streams = manager.Streams,
     };
 
     private void Activate(StoredNode state, LiveIdentity identity, RunningManager? manager)

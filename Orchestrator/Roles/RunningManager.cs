@@ -32,6 +32,7 @@ internal sealed class RunningManager : IAsyncDisposable
             identity, context.Time, () => Role.Dispatcher, () => Role.LeaderAddress,
             node => node == identity.Current.NodeId ? LocalAddress : Address);
         _streams = new StreamBroker(_inviter.InviteAsync, context.Time, context.Ids);
+        Streams = new NodeStreams(_streams);
         var relay = new LogRelay(identity, context.Time, () => Role.LeaderAddress);
         Output = new TaskOutput(new TaskStreams(_streams, context.Time, (tasks, options, ct) =>
             Role.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
@@ -41,6 +42,8 @@ internal sealed class RunningManager : IAsyncDisposable
         "a manager's role starts right after its listener");
 
     public TaskOutput Output { get; }
+
+    public NodeStreams Streams { get; }
 
     /// <summary>Where it listens for the cluster, with the real port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;

@@ -36,7 +36,7 @@ internal static class DocumentedRoutes
     public static RouteRow[] Own { get; } =
     [
         .. Services(), .. Placement(), .. Volumes(), .. Versions("secret", "Secret"), .. Versions("config", "Config"),
-        .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(),
+        .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
     ];
 
     private static RouteRow[] Services() =>

@@ -1,3 +1,4 @@
+using Orchestrator.Agents.Images;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
@@ -6,20 +7,23 @@ using Orchestrator.Serialization;
 namespace Orchestrator.Agents.Streams;
 
 /// <summary>The agent's handler for each kind of <see cref="StreamRequest"/>.</summary>
-internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners)
+internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, ImageAgent images)
 {
     private readonly TaskLogReader _reader = new(agent, runners);
+    private readonly TaskAccessHandlers _access = new(agent, runners);
 
     public StreamHandler? For(StreamRequest request) => request switch
     {
         LogStreamRequest logs => OutputOnly((stream, ct) => LogSender.SendAsync(
             stream, logs, (task, lines, life) => _reader.ReadAsync(task, logs.Options, lines, life), agent.Clock, ct)),
         StatsStreamRequest stats => OutputOnly((stream, ct) => SendStatsAsync(stream, stats.Tasks, ct)),
+        ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
+        ImageStreamRequest image => images.For(image),
         _ => null,
     };
 
     /// <summary>Cancels a handler that reads nothing when the manager leaves: a quiet log would not notice.</summary>
-    private static StreamHandler OutputOnly(StreamHandler send) => async (stream, ct) =>
+    public static StreamHandler OutputOnly(StreamHandler send) => async (stream, ct) =>
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var closed = CancelOnCloseAsync();

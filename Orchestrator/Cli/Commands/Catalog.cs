@@ -138,6 +138,8 @@ internal static class Catalog
             },
             new("ui", "Open the web UI in a browser", CommandTopic.Observability) { Build = WebUiCommand.Build },
             new("top", "Show the resource usage of tasks", CommandTopic.Observability) { Build = TopCommand.Build },
+            .. TaskAccessCommands.Entries,
+            .. ImageCommands.Entries,
             new("login", "Log in to an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogin },
             new("logout", "Log out of an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogout },
             new("rebalance", "Move tasks to nodes that joined or recovered", CommandTopic.Workload)

@@ -52,6 +52,8 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
 
     public string Kind => KindName;
 
+    public EngineClient Client => client;
+
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Docker.DotNet;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -126,6 +127,20 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
             }
         },
         ct);
+
+    /// <summary>A new connection to the engine's socket, for callers that speak HTTP themselves.</summary>
+    /// <exception cref="RuntimeException">Unavailable: nothing listens</exception>
+    internal async Task<NetworkStream> ConnectAsync(CancellationToken ct)
+    {
+        try
+        {
+            return (NetworkStream)await endpoint.ConnectAsync(ct);
+        }
+        catch (SocketException e)
+        {
+            throw Lost(e);
+        }
+    }
 
     /// <summary>Maps a failure while reading on in a stream.</summary>
     internal RuntimeException Lost(Exception e) => EngineFailures.Unreachable(Endpoint, e);

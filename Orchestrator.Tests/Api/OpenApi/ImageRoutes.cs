@@ -1,0 +1,6 @@
+namespace Orchestrator.Tests.Api.OpenApi;
+
+internal static class ImageRoutes
+{
+    public static RouteRow[] Rows => [];
+}

@@ -1,0 +1,6 @@
+namespace Orchestrator.Tests.Api.OpenApi;
+
+internal static class TaskAccessRoutes
+{
+    public static RouteRow[] Rows => [];
+}

@@ -1,0 +1,8 @@
+using Orchestrator.Model;
+
+namespace Orchestrator.Agents.Streams;
+
+internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners)
+{
+    public StreamHandler? For(StreamRequest request) => throw new NotImplementedException($"{agent}{runners}");
+}
