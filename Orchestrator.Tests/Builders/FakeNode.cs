@@ -15,6 +15,8 @@ internal sealed class FakeNode : ILocalNode
 
     public LocalNodeStatus Status { get; set; } = new();
 
+    public string? EngineSocket { get; set; }
+
     public LocalEngine Engine { get; set; } = new()
     {
         Hostname = "manager1", DaemonVersion = "0.1.0", Runtime = "docker", RuntimeVersion = "28.2.2", Cpus = 2,

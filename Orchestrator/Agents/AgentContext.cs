@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Networking;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.Docker;
 using Orchestrator.Security;
 
 namespace Orchestrator.Agents;
@@ -14,6 +15,9 @@ public sealed record AgentContext(
 
     /// <summary>The agent is told of its changes.</summary>
     public required INodeNetwork Network { get; init; }
+
+    /// <summary>Null where tasks do not run on Docker.</summary>
+    public TaskSockets? Sockets { get; init; }
 
     /// <summary>Spreads retries; not for secrets.</summary>
     public Chance Chance { get; init; } = new();

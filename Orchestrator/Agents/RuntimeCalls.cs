@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
 using Orchestrator.Networking;
 using Orchestrator.Primitives.Templates;
@@ -148,6 +149,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         {
             var context = TemplateContext.Of(task, node());
             var container = TemplateExpander.Expand(task.Template.Container, context);
+            if (agent.Sockets is { } sockets)
+                container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
             return new RuntimeTask(
                 task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
                 task.TaskName, GrantedResources.AddTo(container, task.Granted))

@@ -5,6 +5,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Backups;
+using Orchestrator.Api.Containers;
+using Orchestrator.Api.Engines;
 using Orchestrator.Api.Events;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
@@ -25,7 +27,7 @@ using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api;
 
-/// <summary>The swarm part of the Docker Engine API.</summary>
+/// <summary>The Docker Engine API, and swarmnet's own routes.</summary>
 public static class ApiApplication
 {
     /// <summary>Builds the API listener, which authenticates with <see cref="ApiAuthenticator"/>.</summary>
@@ -33,6 +35,7 @@ public static class ApiApplication
     {
         UseRequestGate(app, context); // before routing: it removes the API version from the path
         app.UseAccessControl();
+        app.Use(ReadOnlySocket.FilterAsync);
         UseFreshnessGate(app, context);
         MapRoutes(app, context, time);
     }
@@ -55,7 +58,10 @@ public static class ApiApplication
     {
         var always = app.MapGroup("").AnswersAlways();
         new SystemEndpoints(context, time).Map(always);
-        EngineEndpoints.Map(always);
+        new ContainerEndpoints(context).Map(always);
+        new EngineImageEndpoints(context).Map(always);
+        new EngineVolumeEndpoints(context).Map(always);
+        new EngineHostEndpoints(context).Map(always);
         new MetricsEndpoint(context).Map(always);
         new ImageEndpoints(context).Map(always);
         new LogLevelEndpoint(context).Map(always);

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Engines;
 using Orchestrator.Api.Metrics;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tokens;
@@ -20,6 +21,7 @@ public sealed class ApiContext : IDisposable
     {
         (Node, Registries) = (node, registries);
         Metrics = new MetricsReport(this);
+        Engines = new EngineDirectory(this);
     }
 
     public ILocalNode Node { get; }
@@ -50,6 +52,13 @@ public sealed class ApiContext : IDisposable
     /// </summary>
     public string? HookAddress { get; set; }
 
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    internal EngineDirectory Engines { get; }
+
+    /// <summary>Held while a standalone container is placed.</summary>
+    internal SemaphoreSlim Placing { get; } = new(1);
+
     internal TlsInfoMapper TlsInfo { get; } = new();
 
     internal MetricsReport Metrics { get; }
@@ -60,6 +69,8 @@ public sealed class ApiContext : IDisposable
     public void Dispose()
     {
         Metrics.Dispose();
+        Engines.Dispose();
+        Placing.Dispose();
         _managing.Dispose();
     }
 

@@ -15,6 +15,9 @@ public interface ILocalNode
     /// <summary>Null where tasks run without Docker.</summary>
     ILocalNetworks? Networks { get; }
 
+    /// <summary>Path of the socket of this host's Docker engine; null on a host without one.</summary>
+    string? EngineSocket { get; }
+
     /// <summary>Makes this host the first manager of a new cluster.</summary>
     /// <remarks>With <see cref="InitCommand.ForceNewCluster"/> the cluster that it is a manager of already goes on with
     /// this manager alone.</remarks>

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Orchestrator.Api;
 using Orchestrator.Api.Http;
@@ -8,7 +9,7 @@ using Orchestrator.Infrastructure;
 
 namespace Orchestrator.Hosting;
 
-/// <summary>The API on the host's own socket, and on loopback ports if asked for.</summary>
+/// <summary>The API on the host's own socket, on the sockets for tasks, and on loopback ports if asked for.</summary>
 internal sealed class ApiServer : IAsyncDisposable
 {
     /// <summary>Owner and group: whoever may use the socket controls the host.</summary>
@@ -27,17 +28,18 @@ internal sealed class ApiServer : IAsyncDisposable
     }
 
     /// <exception cref="OptionException">an address cannot be listened on</exception>
-    public static async Task<ApiServer> StartAsync(HostContext context, ApiContext api)
+    public static async Task<ApiServer> StartAsync(HostContext context, ApiContext api, ApiSockets sockets)
     {
         var path = context.Options.SocketPath;
-        await ClearStaleSocketAsync(path);
         var application = WebServer.Create(context.Logging, new ApiAuthenticator(api), kestrel =>
         {
             WebServer.Limit(kestrel.Limits);
-            kestrel.ListenUnixSocket(path, options => options.Protocols = HttpProtocols.Http1);
+            kestrel.ListenUnixSocket(path, Serve(ApiSocketKind.Own));
+            foreach (var (socket, kind) in sockets.ForTasks)
+                kestrel.ListenUnixSocket(socket, Serve(kind));
             foreach (var endPoint in context.Options.TcpHosts)
-                kestrel.Listen(endPoint, options => options.Protocols = HttpProtocols.Http1);
-        });
+                kestrel.Listen(endPoint, Serve(ApiSocketKind.Own));
+        }, sockets.Bind);
         ApiApplication.Map(application, api, context.Time);
         try
         {
@@ -50,6 +52,12 @@ internal sealed class ApiServer : IAsyncDisposable
             throw new OptionException($"cannot serve the API: {exception.Message}");
         }
         return new ApiServer(application, path);
+
+        Action<ListenOptions> Serve(ApiSocketKind kind) => options =>
+        {
+            options.Protocols = HttpProtocols.Http1;
+            options.Use(RawConnection.Middleware(kind, context.Time));
+        };
     }
 
     public async ValueTask DisposeAsync()
@@ -58,29 +66,5 @@ internal sealed class ApiServer : IAsyncDisposable
         await _application.StopAsync(limit.Token);
         await _application.DisposeAsync();
         File.Delete(_socketPath);
-    }
-
-    /// <summary>A socket that a killed daemon left is in the way; one that somebody serves is a mistake.</summary>
-    private static async Task ClearStaleSocketAsync(string path)
-    {
-        var directory = Path.GetDirectoryName(path)!;
-        try
-        {
-            Directory.CreateDirectory(directory);
-            if (!File.Exists(path))
-                return;
-            using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await probe.ConnectAsync(new UnixDomainSocketEndPoint(path));
-        }
-        catch (SocketException)
-        {
-            File.Delete(path);
-            return;
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            throw new OptionException($"cannot use the socket {path}: {exception.Message}");
-        }
-        throw new OptionException($"another daemon listens on {path}: stop it, or choose another path with --socket");
     }
 }

@@ -1,10 +1,12 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Containers;
 using Orchestrator.Configuration;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Hosting.Systemd;
 using Orchestrator.Infrastructure;
 using Orchestrator.NodeMembership;
+using Orchestrator.Roles;
 using Orchestrator.Security;
 using Orchestrator.WebUi;
 
@@ -49,9 +51,11 @@ internal sealed partial class Daemon(HostContext context)
         using var onlyOne = DirectoryLock.Acquire(directory);
         using var gauges = ProcessGauges.Create();
         var exports = TelemetryExport.IsWanted(Environment.GetEnvironmentVariable);
+        using var sockets = new ApiSockets();
+        await sockets.OpenAsync(context);
         await using var node = new LocalNode(context);
         await node.ResumeAsync();
-        await using var server = await ApiServer.StartAsync(context, node.Api);
+        await using var server = await ApiServer.StartAsync(context, node.Api, sockets);
         await using var metrics = await MetricsServer.StartAsync(context, node.Api);
         using var certificate = CertificateOf(directory);
         await using var page = await WebUiServer.StartAsync(context, node.Api, certificate);
@@ -59,6 +63,9 @@ internal sealed partial class Daemon(HostContext context)
         await using var loops = new LoopGroup(context, _logger);
         loops.Start("removal", node.LeaveWhenRemovedAsync);
         loops.Start("role", node.KeepRoleAsync);
+        loops.Start("standalone containers", token => StandaloneSync.RunAsync(node.Api, token));
+        if (node is { Status.NodeId: not null, EngineSocket: not null })
+            loops.StartOnce("socket mounts", token => RuntimeFactory.RenewSocketMountsAsync(context, token));
         loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, token));
         if (exports)
             loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));

@@ -18,6 +18,13 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
 
     public void Start(string name, Func<CancellationToken, Task> loop) => _loops.Add(WatchAsync(name, loop));
 
+    /// <summary>Owns work that has an end.</summary>
+    public void StartOnce(string name, Func<CancellationToken, Task> work) => Start(name, async ct =>
+    {
+        await work(ct);
+        await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, ct);
+    });
+
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -23,8 +24,10 @@ internal static class WebServer
     /// <summary>Bytes of a request that are read ahead of its handler.</summary>
     private const long ConnectionBuffer = 64 * 1024;
 
+    /// <param name="bind">supplies the bound socket of each address; null for the usual ones</param>
     public static WebApplication Create(
-        ILoggerFactory logging, IAuthenticator authenticator, Action<KestrelServerOptions> listen)
+        ILoggerFactory logging, IAuthenticator authenticator, Action<KestrelServerOptions> listen,
+        Func<EndPoint, Socket>? bind = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration();
@@ -37,6 +40,8 @@ internal static class WebServer
             options.Limits.MinRequestBodyDataRate = null;
             listen(options);
         });
+        if (bind is not null)
+            builder.Services.Configure<SocketTransportOptions>(options => options.CreateBoundListenSocket = bind);
         builder.Services.AddRoutingCore();
         builder.Services.AddAccessControl(authenticator);
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, NoLifetime>());

@@ -142,6 +142,9 @@ public enum AgentAbilities
 
     /// <summary>Its DNS server supports <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     PublishNotReady = 64,
+
+    /// <summary>It applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
+    TaskSockets = 1024,
 }
 
 public enum NodeState

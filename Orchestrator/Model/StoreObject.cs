@@ -17,6 +17,8 @@ namespace Orchestrator.Model;
 [Union(11, typeof(ServiceHook))]
 [Union(12, typeof(Volume))]
 [Union(13, typeof(PlacementRecord))]
+[Union(14, typeof(StandaloneContainer))]
+[Union(15, typeof(UnplacedVolume))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -48,6 +50,8 @@ public enum Table
     ServiceHooks = 11,
     Volumes = 12,
     Placements = 13,
+    Standalones = 14,
+    UnplacedVolumes = 15,
 }
 
 /// <summary>System data of an object.</summary>

@@ -58,7 +58,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _facts = new FactsReader(context, () => new PosixDisk());
         _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
         _networks = RuntimeFactory.NetworksOf(context);
-        _api = new ApiContext(this, _registries) { LogLevels = context.LogLevels };
+        _api = new ApiContext(this, _registries) { LogLevels = context.LogLevels, Time = context.Time };
     }
 
     public ApiContext Api => _api;
@@ -66,6 +66,12 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public LocalEngine Engine => _membership is { } current ? _host.With(current.Description) : _host;
 
     public ILocalNetworks? Networks => _membership?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
+
+    public string? EngineSocket => (_membership is { } current
+        ? current.State.Runtime == RuntimeFactory.Docker
+        : _context.Options.Runtime != RuntimeChoice.Process && File.Exists(_context.Options.DockerSocket))
+        ? _context.Options.DockerSocket
+        : null;
 
     public LocalNodeStatus Status => _membership?.Status ?? new LocalNodeStatus();
 

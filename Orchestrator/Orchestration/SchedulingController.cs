@@ -41,8 +41,9 @@ public sealed class SchedulingController : IController
 
     public string Name => "scheduler";
 
-    public TableSet Watches { get; } =
-        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes);
+    public TableSet Watches { get; } = new(
+        Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes,
+        Table.Standalones);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {

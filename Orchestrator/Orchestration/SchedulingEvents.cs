@@ -20,6 +20,7 @@ internal static class SchedulingEvents
         Table.Clusters => OfCluster(now.Cluster, before.Cluster),
         // An address is free again, as after a task.
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
+        Table.Standalones => WakeEvents.TaskEnds | WakeEvents.TaskPlaced,
         Table.Volumes => WakeEvents.Volumes,
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
             ? WakeEvents.TaskEnds

@@ -55,11 +55,30 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         var listenOn = Listens(listen, defaultListen, host);
         if (!listenOn.Address.Equals(IPAddress.Any) && !listenOn.Address.Equals(IPAddress.IPv6Any))
             return new AddressChoice(listenOn, listenOn);
+        return new AddressChoice(listenOn, new IPEndPoint(SourceOf(manager), listenOn.Port));
+    }
+
+    private static IPAddress SourceOf(IPEndPoint remote)
+    {
         // Connecting a datagram socket sends nothing: it asks the routes which address would be used.
-        using var socket = new Socket(manager.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-        socket.Connect(manager);
-        return new AddressChoice(
-            listenOn, new IPEndPoint(((IPEndPoint)socket.LocalEndPoint!).Address, listenOn.Port));
+        using var socket = new Socket(remote.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+        socket.Connect(remote);
+        return ((IPEndPoint)socket.LocalEndPoint!).Address;
+    }
+
+    /// <summary>The address from which this host reaches <c>ip:port</c>; null without a route.</summary>
+    public static string? SourceTowards(string target)
+    {
+        if (!IPEndPoint.TryParse(target, out var remote))
+            return null;
+        try
+        {
+            return SourceOf(remote).ToString();
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
     }
 
     /// <summary>The docker client sends this when nobody said anything: the daemon's own setting is better.</summary>

@@ -8,6 +8,7 @@ using Orchestrator.Model;
 using Orchestrator.Networking;
 using Orchestrator.Networking.HelperProcess;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.Docker;
 using Orchestrator.Security;
 
 namespace Orchestrator.Roles;
@@ -63,7 +64,7 @@ internal sealed class RunningNode : IAsyncDisposable
         Role = Manager is null ? LocalNodeRole.Worker : LocalNodeRole.Manager,
         NodeId = new NodeId(State.NodeId),
         ClusterId = new ClusterId(State.ClusterId),
-        Address = AddressOf(State.AdvertiseAddress),
+        Address = State.AdvertiseAddress.Length > 0 ? AddressOf(State.AdvertiseAddress) : SourceAddress ?? "",
         Managers = Manager is null
             ? [.. KnownManagers.Select(address => new RemoteManager(null, address))]
             : [new RemoteManager(new NodeId(State.NodeId), State.AdvertiseAddress)],
@@ -94,6 +95,7 @@ internal sealed class RunningNode : IAsyncDisposable
         {
             Loggers = context.Logging,
             Network = network,
+            Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });
         var membership = new RunningNode(node, context, network, runtime, agent);
         membership._loops.Start("networks", network.RunAsync);
@@ -155,6 +157,10 @@ internal sealed class RunningNode : IAsyncDisposable
         if (Manager is { } manager)
             await manager.DisposeAsync();
     }
+
+    /// <summary>Of a worker that joined without an address: the one from which it reaches a manager.</summary>
+    private string? SourceAddress => field ??= KnownManagers.Select(AddressChoice.SourceTowards)
+        .FirstOrDefault(address => address is not null);
 
     private static string AddressOf(string endPoint) =>
         IPEndPoint.TryParse(endPoint, out var parsed) ? parsed.Address.ToString() : "";

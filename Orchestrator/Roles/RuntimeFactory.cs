@@ -58,6 +58,17 @@ internal static partial class RuntimeFactory
         },
         context.Logging.CreateLogger<LocalNetworks>());
 
+    public static TaskSockets SocketsOf(HostContext context) =>
+        new(context.Options.SocketPath, context.Options.DockerSocket);
+
+    /// <inheritdoc cref="SocketMounts.RenewAsync"/>
+    public static async Task RenewSocketMountsAsync(HostContext context, CancellationToken ct)
+    {
+        using var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
+        await new SocketMounts(client, SocketsOf(context), context.Time, context.Logging.CreateLogger<SocketMounts>())
+            .RenewAsync(ct);
+    }
+
     private static async Task JoinAsync(
         INodeNetwork network, TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 
 namespace Orchestrator.Serialization;
@@ -16,7 +17,7 @@ namespace Orchestrator.Serialization;
 public sealed class NodeStream(Stream transport, CancellationToken aborted = default) : Stream
 {
     private const int HeaderBytes = 4;
-    private const int MaxChunkBytes = 64 * 1024;
+    private const int MaxChunkBytes = (256 * 1024) - HeaderBytes;
     private const string Reset = "the stream was reset";
 
     private readonly TaskCompletionSource _disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -138,18 +139,20 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
     private async ValueTask SendAsync(ReadOnlyMemory<byte> data, CancellationToken ct)
     {
         ObjectDisposedException.ThrowIf(Disposed.IsCompleted, this);
-        var chunk = new byte[HeaderBytes + data.Length];
+        var chunk = ArrayPool<byte>.Shared.Rent(HeaderBytes + data.Length);
         BinaryPrimitives.WriteInt32BigEndian(chunk, data.Length);
         data.CopyTo(chunk.AsMemory(HeaderBytes));
         try
         {
-            await transport.WriteAsync(chunk, ct);
+            await transport.WriteAsync(chunk.AsMemory(0, HeaderBytes + data.Length), ct);
             await transport.FlushAsync(ct);
         }
         catch (Exception e) when (IsTransportFailure(e, ct))
         {
             throw new IOException(Reset, e);
         }
+        // Not after a failure, when the transport may still refer to it.
+        ArrayPool<byte>.Shared.Return(chunk);
         if (aborted.IsCancellationRequested)
             throw new IOException(Reset);
     }

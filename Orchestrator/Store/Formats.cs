@@ -40,6 +40,9 @@ public static class Formats
     /// <summary>Volumes, and the other records that version 0.3 added.</summary>
     public const int Volumes = 10;
 
+    /// <summary>Standalone containers, and volumes that wait for their first one.</summary>
+    public const int Standalones = 11;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {

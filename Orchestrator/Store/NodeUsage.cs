@@ -10,7 +10,7 @@ public sealed record NodeUsage
 {
     public static NodeUsage None { get; } = new();
 
-    /// <summary>Tasks that hold resources: assigned to running.</summary>
+    /// <summary>Tasks that hold resources (assigned to running), and active standalone containers.</summary>
     public int Tasks { get; init; }
 
     public long NanoCpus { get; init; }
@@ -74,6 +74,16 @@ public sealed record NodeUsage
         Invariant.Require(next.Tasks >= 0, "a node's task count is never negative");
         return next;
     }
+
+    /// <param name="sign">+1 adds the container, -1 takes it away</param>
+    public NodeUsage With(StandaloneContainer container, int sign) => !container.IsActive ? this : this with
+    {
+        Tasks = Tasks + sign,
+        NanoCpus = NanoCpus + (sign * container.Reservations.NanoCpus),
+        MemoryBytes = MemoryBytes + (sign * container.Reservations.MemoryBytes),
+        Ports = container.Ports.Concat(container.BoundPorts)
+            .Aggregate(Ports, (ports, port) => Count(ports, HostPort.Of(port), sign)),
+    };
 
     private NodeUsage With(TaskGrant grant, int sign)
     {

@@ -58,6 +58,8 @@ internal sealed class StateBuilder
         if (meta is not null)
             value = value.WithMeta(meta);
         Writable(table).Put(value);
+        _tasks.AddUsage(old as StandaloneContainer, -1);
+        _tasks.AddUsage(value as StandaloneContainer, +1);
         AddToIndexes(value);
         return null;
     }
@@ -89,6 +91,7 @@ internal sealed class StateBuilder
             _tasks.Remove(task);
         else
             Writable(table).Remove(stored.Key);
+        _tasks.AddUsage(stored as StandaloneContainer, -1);
         RemoveFromIndexes(stored);
         return null;
     }

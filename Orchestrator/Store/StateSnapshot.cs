@@ -60,6 +60,12 @@ public sealed class StateSnapshot
     /// <summary>By service name.</summary>
     public SortedMap<PlacementRecord> Placements => (SortedMap<PlacementRecord>)Tables[(int)Table.Placements];
 
+    public SortedMap<StandaloneContainer> Standalones =>
+        (SortedMap<StandaloneContainer>)Tables[(int)Table.Standalones];
+
+    /// <summary>By name.</summary>
+    public SortedMap<UnplacedVolume> UnplacedVolumes => (SortedMap<UnplacedVolume>)Tables[(int)Table.UnplacedVolumes];
+
     /// <summary>What only one object can have, and the key of the one that has it: see <see cref="Claim"/>.</summary>
     public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
 

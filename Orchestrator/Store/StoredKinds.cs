@@ -12,7 +12,7 @@ internal static class StoredKinds
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
     /// its state would diverge. Lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 10;
+    public const int CurrentFormat = 11;
 
     public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
     {
@@ -78,11 +78,17 @@ internal static class StoredKinds
 
     public static readonly StoredKind<PlacementRecord> Placements = new(Table.Placements, "placement", Formats.Volumes);
 
+    public static readonly StoredKind<StandaloneContainer> Standalones =
+        new(Table.Standalones, "standalone container", Formats.Standalones);
+
+    public static readonly StoredKind<UnplacedVolume> UnplacedVolumes =
+        new(Table.UnplacedVolumes, "unplaced volume", Formats.Standalones);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
-        Containers, PageTokens, Placements,
+        Containers, PageTokens, Placements, Standalones, UnplacedVolumes,
     ];
 
     /// <summary>Indexed by table number.</summary>

@@ -77,6 +77,15 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
         return _all.Remove(task.Key);
     }
 
+    /// <summary>Standalone containers count against their node like tasks.</summary>
+    public void AddUsage(StandaloneContainer? container, int sign)
+    {
+        if (container is null)
+            return;
+        ref var usage = ref CollectionsMarshal.GetValueRefOrAddDefault(_usage, container.NodeId.Value, out _);
+        usage = (usage ?? state.UsageOf(container.NodeId)).With(container, sign);
+    }
+
     private void PutSharer(ServiceTask? old, ServiceTask task)
     {
         if (!ReferenceEquals(old?.Grant, task.Grant) || !HoldsNode(task))

@@ -2,6 +2,7 @@ using Orchestrator.Agents.Images;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.Docker;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Agents.Streams;
@@ -17,6 +18,8 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         LogStreamRequest logs => OutputOnly((stream, ct) => LogSender.SendAsync(
             stream, logs, (task, lines, life) => _reader.ReadAsync(task, logs.Options, lines, life), agent.Clock, ct)),
         StatsStreamRequest stats => OutputOnly((stream, ct) => SendStatsAsync(stream, stats.Tasks, ct)),
+        EngineStreamRequest when agent.Runtime is DockerRuntime docker =>
+            (stream, ct) => EngineRelay.RunAsync(docker.Client, stream, ct),
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
         _ => null,

@@ -1,15 +1,6 @@
 using System.Text.Json.Serialization;
-using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Api.Contracts;
-
-public sealed record VolumeListDto
-{
-    public IReadOnlyList<EmptyDto> Volumes { get; set; } = [];
-
-    [JsonIgnore(Condition = Never)]
-    public IReadOnlyList<string>? Warnings { get; set; }
-}
 
 /// <summary>Something happened to an object of the cluster.</summary>
 public sealed record EventDto

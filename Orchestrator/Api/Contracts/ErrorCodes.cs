@@ -31,6 +31,8 @@ public static class ErrorCodes
     public const string ManagerCannotLeave = "manager_cannot_leave";
     public const string LastManagerCannotLeave = "last_manager_cannot_leave";
     public const string UpgradeRequired = "upgrade_required";
+    public const string EngineUnreachable = "engine_unreachable";
+    public const string NoSuitableNode = "no_suitable_node";
 
     /// <summary>The code of an error that has no more specific one.</summary>
     public static string OfStatus(int status) => status switch

@@ -60,8 +60,6 @@ namespace Orchestrator.Api.Contracts;
 [JsonSerializable(typeof(TaskFileSpecDto))]
 [JsonSerializable(typeof(TaskFileCreateResponseDto))]
 [JsonSerializable(typeof(IReadOnlyList<FileVersionDto>))]
-[JsonSerializable(typeof(VolumeListDto))]
-[JsonSerializable(typeof(IReadOnlyList<EmptyDto>))]
 [JsonSerializable(typeof(EventDto))]
 [JsonSerializable(typeof(WatchDto))]
 [JsonSerializable(typeof(LogLevelDto))]

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -13,11 +14,47 @@ namespace Orchestrator.Api.Events;
 /// <summary>What happens in the cluster, and what has happened within the last day.</summary>
 internal sealed class EventEndpoints(ApiContext context)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
-        "/events", http => context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, ct)))
-        .Requires(Verb.Read, "event");
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/events", StreamAsync).Requires(Verb.Read, "event");
 
-    private static async Task StreamAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
+    private async Task StreamAsync(HttpContext http)
+    {
+        using var writer = new EventWriter(http);
+        if (!EngineEvents.AreWanted(http, context.Engines.For(http), ListFilters.Unchecked(http)))
+        {
+            await context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct));
+            return;
+        }
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        var engines = new EngineEvents(http, context, one => writer.WriteAsync(
+            buffer => Respond.Write(buffer, one, EngineJsonContext.Default.JsonNode), life.Token));
+        List<Task> sources = [];
+        try
+        {
+            await engines.StartAsync(life.Token);
+            sources.Add(context.Manager is null
+                ? writer.BeginAsync()
+                : context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct)));
+            sources.Add(engines.RunAsync(life.Token));
+            await foreach (var source in Task.WhenEach(sources))
+                await source;
+        }
+        catch (Exception e) when (e is not OperationCanceledException && sources.Count > 0)
+        {
+            await life.CancelAsync();
+            if (!sources[0].IsCompleted)
+                http.Abort(); // ends the cluster's events
+            throw;
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await Task.WhenAll(sources).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await engines.EndedAsync();
+        }
+    }
+
+    private static async Task StreamAsync(
+        HttpContext http, ManagerContext manager, EventWriter writer, CancellationToken ct)
     {
         var filter = new EventFilter(ListFilters.Of(http, EventFilter.Keys), http.Flag("tasks"));
         var (since, until) = (http.Moment("since"), http.Moment("until"));
@@ -25,11 +62,15 @@ internal sealed class EventEndpoints(ApiContext context)
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, end.Token);
         var place = http.Place("after")
             ?? (since is null ? EventPlace.Behind(manager.Store.Current.Index) : EventPlace.Beginning);
-        await Respond.BeginAsync(http, Respond.JsonType);
+        await writer.BeginAsync();
         try
         {
             await foreach (var events in EventStream.FollowAsync(manager.Store, place, stop.Token))
-                await SendAsync(http, events.Where(one => IsWithin(one, since, until) && filter.Fits(one)));
+                await writer.WriteAsync(buffer =>
+                {
+                    foreach (var one in events.Where(one => IsWithin(one, since, until) && filter.Fits(one)))
+                        Respond.Write(buffer, one, WireJson.Default.EventDto);
+                }, http.RequestAborted);
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
@@ -41,15 +82,6 @@ internal sealed class EventEndpoints(ApiContext context)
         (since is null || one.TimeNano >= Wire.Nanoseconds(since.Value - DateTimeOffset.UnixEpoch))
         && (until is null || one.Type == EventStream.Daemon
             || one.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
-
-    private static async Task SendAsync(HttpContext http, IEnumerable<EventDto> events)
-    {
-        using var buffer = new PooledBuffer();
-        foreach (var one in events)
-            Respond.Write(buffer, one, WireJson.Default.EventDto);
-        if (!buffer.Written.IsEmpty)
-            await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
-    }
 
     /// <summary>Cancelled at that moment; never when there is none.</summary>
     private static CancellationTokenSource EndAt(DateTimeOffset? until, TimeProvider time)

@@ -17,9 +17,12 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
     public const string DeniedHeader = "X-Swarmnet-Denied";
 
     private static readonly Caller Local = new("local administrator", AccessRole.Admin);
+    private static readonly Caller ReadOnlyTask = new("a read-only socket", AccessRole.ReadOnlySocket);
 
     public ValueTask<Caller> AuthenticateAsync(HttpContext http)
     {
+        if (RawConnection.KindOf(http) == ApiSocketKind.ReadOnlyTask)
+            return new(ReadOnlyTask);
         if (!http.Request.Headers.TryGetValue(TokenHeader, out var text))
             return new(Local);
         return new(WebUiTokens.Verify(context, text.ToString()) is { } token

@@ -36,7 +36,7 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
     private static bool IsRead(HttpContext http) => HttpMethods.IsGet(http.Request.Method)
         || http.GetEndpoint()?.Metadata.GetMetadata<OnlyReads>() is not null;
 
-    private static async Task ConfirmAsync(ManagerContext manager, CancellationToken aborted)
+    public static async Task ConfirmAsync(ManagerContext manager, CancellationToken aborted)
     {
         if (!await manager.Proposer.TryReadBarrierAsync(Patience, manager.Time, aborted))
             throw new ProposalException(

@@ -12,11 +12,16 @@ internal sealed class ListFilters
 
     public bool IsEmpty => _values.Count == 0;
 
+    public IEnumerable<string> Keys => _values.Keys;
+
     /// <summary>The values of a key; empty = not filtered by it.</summary>
     public IReadOnlyList<string> this[string key] => _values.TryGetValue(key, out var list) ? list : [];
 
     /// <exception cref="ApiException">not readable, or a key that is not <paramref name="known"/></exception>
-    public static ListFilters Of(HttpContext http, params ReadOnlySpan<string> known)
+    public static ListFilters Of(HttpContext http, params ReadOnlySpan<string> known) => Unchecked(http).Known(known);
+
+    /// <summary>For filters that an engine validates.</summary>
+    public static ListFilters Unchecked(HttpContext http)
     {
         var filters = new ListFilters();
         var text = http.Argument("filters");
@@ -31,7 +36,7 @@ internal sealed class ListFilters
         {
             throw ApiException.Bad("invalid filters: expected JSON such as {\"key\":{\"value\":true}}");
         }
-        return filters.Known(known);
+        return filters;
     }
 
     /// <param name="pairs"><c>service=web</c></param>

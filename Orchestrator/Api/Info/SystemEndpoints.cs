@@ -1,7 +1,9 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Security.Access;
 
@@ -26,6 +28,9 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         response.Headers.Pragma = "no-cache";
         response.Headers["Builder-Version"] = "1";
         response.Headers["Swarm"] = InfoMapper.PingState(context.Node.Status);
+        if (EngineOfTask(http) is { } engine)
+            response.Headers["Api-Version"] =
+                ApiVersions.Text(await engine.PingAsync(NodeEngine.PingTimeout, http.RequestAborted));
         response.ContentType = "text/plain; charset=utf-8";
         var head = HttpMethods.IsHead(http.Request.Method);
         response.ContentLength = head ? 0 : Ok.Length;
@@ -33,9 +38,33 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
             await response.BodyWriter.WriteAsync(Ok, http.RequestAborted);
     }
 
-    private Task InfoAsync(HttpContext http) =>
-        Respond.JsonAsync(http, InfoMapper.Write(context, time.GetUtcNow()), WireJson.Default.InfoDto);
+    private async Task InfoAsync(HttpContext http)
+    {
+        var own = InfoMapper.Write(context, time.GetUtcNow());
+        if (EngineOfTask(http) is not { } engine)
+        {
+            await Respond.JsonAsync(http, own, WireJson.Default.InfoDto);
+            return;
+        }
+        var info = await engine.GetAsync("/info", http.RequestAborted, http.Version());
+        info["Swarm"] = JsonSerializer.SerializeToNode(own, WireJson.Default.InfoDto).Field("Swarm")?.DeepClone();
+        await EngineJson.RespondAsync(http, info);
+    }
 
-    private Task VersionAsync(HttpContext http) =>
-        Respond.JsonAsync(http, InfoMapper.Version(context.Node.Engine), WireJson.Default.EngineVersionDto);
+    private async Task VersionAsync(HttpContext http)
+    {
+        if (EngineOfTask(http) is not { } engine)
+        {
+            await Respond.JsonAsync(http, InfoMapper.Version(context.Node.Engine), WireJson.Default.EngineVersionDto);
+            return;
+        }
+        var version = await engine.GetAsync("/version", http.RequestAborted);
+        version["ApiVersion"] = ApiVersions.Text(await engine.VersionAsync(http.RequestAborted));
+        await EngineJson.RespondAsync(http, version);
+    }
+
+    /// <summary>A task's socket identifies itself as the engine, because tools choose features by its version.
+    /// </summary>
+    private NodeEngine? EngineOfTask(HttpContext http) =>
+        RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Directory.Local;
 }

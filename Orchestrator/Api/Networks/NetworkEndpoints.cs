@@ -1,8 +1,10 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
@@ -20,15 +22,20 @@ internal sealed class NetworkEndpoints(ApiContext context)
         routes.MapPost("/networks/create", CreateAsync).Requires(Verb.Create, "network");
         routes.MapPost("/networks/prune", PruneAsync).Requires(Verb.Prune, "network");
         routes.MapDelete("/networks/{id}", RemoveAsync).Requires(Verb.Delete, "network");
-        routes.MapPost("/networks/{id}/connect", http => throw NoContainers(http, "connect"))
+        routes.MapPost("/networks/{id}/connect", http => HostNetworks.AttachAsync(http, context, "connect"))
             .Requires(Verb.Update, "network");
-        routes.MapPost("/networks/{id}/disconnect", http => throw NoContainers(http, "disconnect"))
+        routes.MapPost("/networks/{id}/disconnect", http => HostNetworks.AttachAsync(http, context, "disconnect"))
             .Requires(Verb.Update, "network");
     }
 
     /// <summary>Those of the cluster are known to managers.</summary>
     private async Task ListAsync(HttpContext http)
     {
+        if (HostEngine(http) is { } host)
+        {
+            await HostNetworks.ListAsync(http, host, context.Manager?.Store.Current);
+            return;
+        }
         var local = context.Node.Networks is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
         IReadOnlyList<NetworkDto> list = [.. NetworkList.Find(context.Manager?.Store.Current, local, http)];
         await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
@@ -37,6 +44,13 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task InspectAsync(HttpContext http)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
+        // A client asks for a predefined network in the swarm's scope before it attaches a service to it.
+        if (HostEngine(http) is { } host && !IsInCluster(name)
+            && (context.Manager is null || scope != PredefinedNetworks.SwarmScope))
+        {
+            await HostNetworks.InspectAsync(http, host);
+            return;
+        }
         var network = PredefinedNetworks.Find(name, scope)
             ?? (scope == PredefinedNetworks.SwarmScope ? null : await FindLocalAsync(name, http.RequestAborted))
             ?? OfCluster(http, name, scope);
@@ -64,7 +78,19 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var network = await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto);
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto);
+        var network = body;
+        if (string.IsNullOrEmpty(body.Driver) && body.Scope != PredefinedNetworks.SwarmScope && !body.Ingress)
+            // On one engine the default is a bridge. On a cluster, containers of all nodes must be able to join.
+            network = HostEngine(http) is null
+                ? body with { Attachable = !body.ConfigOnly }
+                : body with { Driver = "bridge" };
+        if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network) && !IsInCluster(network.Name ?? ""))
+        {
+            await host.ForwardAsync(
+                http, body: JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto));
+            return;
+        }
         var created = context.Node.Networks is { } engine && NetworkMapper.IsOfOneEngine(network)
             ? await CreateLocalAsync(engine, network, http.RequestAborted)
             : await CreateAsync(network, http.RequestAborted);
@@ -100,6 +126,11 @@ internal sealed class NetworkEndpoints(ApiContext context)
             throw new ApiException(
                 StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed",
                 ErrorCodes.PredefinedNetwork);
+        if (HostEngine(http) is { } host && !IsInCluster(name) && !await IsClusterCopyAsync(host, name, http))
+        {
+            await host.ForwardAsync(http);
+            return;
+        }
         if (await FindLocalAsync(name, http.RequestAborted) is { } local)
             await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
         else
@@ -109,6 +140,11 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task PruneAsync(HttpContext http)
     {
+        if (context.Node.Status.Role == LocalNodeRole.Inactive && HostEngine(http) is { } host)
+        {
+            await host.ForwardAsync(http);
+            return;
+        }
         var manager = context.RequireManager();
         var filter = new PruneFilter(
             ListFilters.Of(http, "label", "label!", "until", "dangling"), manager.Time.GetUtcNow());
@@ -117,8 +153,13 @@ internal sealed class NetworkEndpoints(ApiContext context)
             WireJson.Default.NetworkPruneResponseDto);
     }
 
-    private static ApiException NoContainers(HttpContext http, string verb) => ApiException.NotImplemented(
-        $"swarmnet manages only service tasks; containers are managed by their node's engine. Use the engine: "
-        + $"docker -H unix:///var/run/docker.sock network {verb} {http.RouteText("id")} CONTAINER; containers can "
-        + "attach to a cluster network if it was created with --attachable");
+    /// <summary>This host's engine, if the request addresses it rather than the cluster as a whole.</summary>
+    private NodeEngine? HostEngine(HttpContext http) =>
+        context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
+
+    private bool IsInCluster(string name) => NetworkIds.InCluster(context.Manager?.Store.Current, name) is not null;
+
+    private static async Task<bool> IsClusterCopyAsync(NodeEngine engine, string name, HttpContext http) =>
+        (await engine.ListNetworksAsync(http.RequestAborted)).Any(
+            network => network.ClusterId.Length > 0 && network.IsNamed(name));
 }

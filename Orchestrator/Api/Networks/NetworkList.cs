@@ -13,13 +13,18 @@ internal static class NetworkList
     /// <param name="state">null on a node that is no manager</param>
     /// <param name="local">that people made on this node's engine</param>
     public static IEnumerable<NetworkDto> Find(
-        StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http)
+        StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http) =>
+        Filter(state, PredefinedNetworks.All.Concat(local), http);
+
+    /// <param name="own">all networks of this node's engine that are not the cluster's</param>
+    public static IEnumerable<NetworkDto> Filter(StateSnapshot? state, IEnumerable<NetworkDto> own, HttpContext http)
     {
         var filters = ListFilters.Of(http, "name", "id", "driver", "scope", "type", "label", "dangling");
         var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
-        return PredefinedNetworks.All
+        var predefined = own.ToLookup(network => NodeNetworks.Has(network.Name));
+        return predefined[true]
             .Concat(state?.Networks.Values.Select(NetworkMapper.Write) ?? [])
-            .Concat(local)
+            .Concat(predefined[false])
             .Where(network =>
                 Fits(names, network.Name)
                 && Fits(ids, network.Id)
@@ -48,7 +53,8 @@ internal static class NetworkList
     };
 
     private static bool IsUnused(StateSnapshot? state, NetworkDto network) =>
-        network.Scope == PredefinedNetworks.SwarmScope && !NetworkUsers.Any(state!, NetworkId.From(network.Id));
+        state is not null && network.Scope == PredefinedNetworks.SwarmScope
+        && !NetworkUsers.Any(state, NetworkId.From(network.Id));
 
     private static bool Flag(string text) => text switch
     {

@@ -153,6 +153,21 @@ public static class ServiceOptions
         RequiredAbility = AgentAbilities.PullPolicies,
     });
 
+    public static readonly ServiceOption<DockerSocketMode> DockerSocket = Add<DockerSocketMode>(new(
+        "swarmnet.docker-socket", Choice(
+        [
+            ("cluster", DockerSocketMode.Cluster), ("read-only", DockerSocketMode.ReadOnly),
+            ("engine", DockerSocketMode.Engine),
+        ]), "cluster")
+    {
+        Flag = "--docker-socket",
+        Help = "What a mount of /var/run/docker.sock gives the tasks",
+        ReplacesTasks = true,
+        RequiredFormat = 11,
+        RequiredAbility = AgentAbilities.TaskSockets,
+        ActiveWhen = mode => mode != DockerSocketMode.Cluster,
+    });
+
     // Networking
 
     public static readonly ServiceOption<bool> BalanceBySource = Add<bool>(new(

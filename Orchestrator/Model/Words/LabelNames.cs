@@ -36,6 +36,9 @@ public static class LabelNames
 
     public const string TaskId = "swarmnet.task.id";
 
+    /// <summary>The id of the record of a container that <c>docker run</c> placed through a manager.</summary>
+    public const string StandaloneId = "swarmnet.standalone.id";
+
     /// <summary>Of an engine's network: the id of the cluster's network that it stands for.</summary>
     public const string NetworkId = "swarmnet.network.id";
 
@@ -62,6 +65,6 @@ public static class LabelNames
     public static ImmutableArray<string> Generated { get; } =
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
-        ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption,
+        ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId,
     ];
 }

@@ -65,8 +65,22 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
                     term.AddAll(NodesOf(service, affinity.IsNegative));
                 break;
         }
+        if (!state.Standalones.IsEmpty)
+            term.AddAll(state.Standalones.Values.Where(container => Names(affinity, container))
+                .Select(container => table.Find(container.NodeId.Value)?.Index).OfType<int>());
         return term;
     }
+
+    /// <summary>A stopped container attracts, as in classic Swarm, but does not repel.</summary>
+    private static bool Names(Affinity affinity, StandaloneContainer container) =>
+        (container.IsActive || !affinity.IsNegative) && affinity.Key switch
+        {
+            AffinityKey.Task =>
+                affinity.Names([container.Name, container.ContainerId, string.Concat(container.ContainerId.Take(12))]),
+            AffinityKey.Label => container.Labels.TryGetValue(affinity.Label, out var value) && affinity.Names([value]),
+            AffinityKey.Image => affinity.Names(ImageName.NamesOf(container.Image).AsSpan()),
+            _ => false,
+        };
 
     /// <param name="lostToo">also where its tasks are given up, and replaced elsewhere, but may run still</param>
     private IEnumerable<int> NodesOf(ServiceId service, bool lostToo) => state.PlacedOf(service)

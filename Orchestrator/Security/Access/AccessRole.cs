@@ -37,6 +37,11 @@ internal sealed class AccessRole
         Grant(Verb.Plan, "service"),
         Grant(Verb.Rollback, "service"));
 
+    /// <summary>A task with a read-only Docker socket. Its responses are also redacted.</summary>
+    public static AccessRole ReadOnlySocket { get; } = new(Grant(
+        Verb.Read, "api", "config", "container-log", "container-usage", "engine", "event", "info", "log", "network",
+        "node", "secret", "service", "task"));
+
     public static AccessRole JoiningNode { get; } = new(Grant(Verb.Create, "node"));
 
     public static AccessRole Worker { get; } = new(

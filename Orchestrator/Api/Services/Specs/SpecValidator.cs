@@ -118,6 +118,9 @@ internal static class SpecValidator
     }
 
     /// <summary>What labels and environment entries carry, ours and classic Swarm's.</summary>
+    /// <summary>The constraints and affinities that labels and environment entries carry.</summary>
+    public static void ValidateExpressions(ServiceSpec spec) => Affinities(spec, []);
+
     private static void Affinities(ServiceSpec spec, HashSet<string> kept)
     {
         if (AffinityCarriers.Malformed(spec).FirstOrDefault() is { } label)

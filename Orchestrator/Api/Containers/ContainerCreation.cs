@@ -1,0 +1,122 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Engines;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Containers;
+
+/// <summary>
+/// <c>POST /containers/create</c> on a cluster: survey the engines, reserve a node in the log, supply the image and
+/// the volumes, and create the container.
+/// </summary>
+internal sealed class ContainerCreation(HttpContext http, ApiContext context, EngineView view, ContainerRequest request)
+{
+    private readonly ManagerContext _manager = view.Manager!;
+    private readonly string _id = view.Manager!.Ids.Next();
+
+    private StandaloneContainer? Reservation => _manager.Store.Current.Standalones.GetValueOrDefault(_id);
+
+    public static async Task RespondAsync(HttpContext http, ApiContext context)
+    {
+        var (view, body) = (context.Engines.For(http), await EngineJson.ReadAsync(http));
+        var created = view.IsCluster
+            ? await new ContainerCreation(http, context, view, new ContainerRequest(http.Argument("name"), body))
+                .RunAsync(http.RequestAborted)
+            : await EngineContainers.CreateAsync(http, context, view.Local, body, http.RequestAborted);
+        await EngineJson.RespondAsync(http, created, StatusCodes.Status201Created);
+    }
+
+    private async Task<JsonNode> RunAsync(CancellationToken ct)
+    {
+        await FreshnessGate.ConfirmAsync(_manager, ct);
+        ClusterLevel.Require(_manager, Formats.Standalones, "standalone containers");
+        var before = _manager.Store.Current;
+        var surveys = await view.CallAllAsync(
+            engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
+        await Task.WhenAll(surveys.Found.Select(survey =>
+            StandaloneSync.ApplyAsync(_manager, before, survey.Engine.Node!.Id, survey.Value.Containers, ct)));
+        var source = ImageCopies.Newest(surveys.Found.Select(survey => (survey.Engine, survey.Value.Image)))
+            ?? throw surveys.NotFound($"No such image: {request.Image}");
+        var engine = view.Of(await ReserveAsync(surveys, ct))!;
+        try
+        {
+            var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
+            await KeepReservedAsync(ImageCopies.SupplyAsync(request.Image, source, engine, present, ct), ct);
+            await CreateVolumesAsync(engine, ct);
+            var created = await EngineContainers.CreateAsync(
+                http, context, engine, request.ToEngine(_id, engine.Name), CancellationToken.None);
+            view.Directory.Remember(created.Text("Id"), engine);
+            await TryChangeAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
+            return created;
+        }
+        catch (Exception e) when (e is ApiException or OperationCanceledException)
+        {
+            await TryChangeAsync(reserved => Change.Delete(reserved));
+            throw;
+        }
+    }
+
+    private async Task<NodeId> ReserveAsync(EngineResults<NodeSurvey> surveys, CancellationToken ct)
+    {
+        var planner = new ContainerPlanner(
+            request, surveys.Found.ToDictionary(survey => survey.Engine.Node!.Id, survey => survey.Value),
+            surveys.Missing.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
+            context.Node.Status.NodeId);
+        NodeId node = default;
+        // One at a time, so that concurrent requests see each other's ports, resources and labels.
+        await context.Placing.WaitAsync(ct);
+        try
+        {
+            await _manager.UntilAcceptedAsync(state =>
+            {
+                var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow());
+                node = reserved.NodeId;
+                // The updates conflict with another manager that places the same volumes.
+                return [Change.Create(reserved), .. UnplacedVolumes(state).Select(volume => Change.Update(volume))];
+            }, CancellationToken.None);
+            return node;
+        }
+        finally
+        {
+            context.Placing.Release();
+        }
+    }
+
+    /// <summary>Renews the reservation while an image is copied, which can take longer than it lasts.</summary>
+    private async Task KeepReservedAsync(Task work, CancellationToken ct)
+    {
+        while (true)
+        {
+            await work.WaitAsync(StandaloneSync.ReservationLifetime / 4, _manager.Time, ct)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompleted || ct.IsCancellationRequested)
+                break;
+            await TryChangeAsync(reserved =>
+                Change.Update(reserved with { Meta = reserved.Meta.Touched(_manager.Time.GetUtcNow()) }));
+        }
+        await work;
+    }
+
+    private async Task CreateVolumesAsync(NodeEngine engine, CancellationToken ct)
+    {
+        foreach (var volume in UnplacedVolumes(_manager.Store.Current))
+            await engine.CallAsync(HttpMethod.Post, "/volumes/create", new JsonObject
+            {
+                ["Name"] = volume.Name,
+                ["Driver"] = volume.Driver,
+                ["DriverOpts"] = volume.Options.ToJson(),
+                ["Labels"] = volume.Labels.ToJson(),
+            }, ct);
+        await _manager.UntilAcceptedAsync(state => UnplacedVolumes(state).Select(volume => Change.Delete(volume)), ct);
+    }
+
+    private IEnumerable<UnplacedVolume> UnplacedVolumes(StateSnapshot state) =>
+        request.Volumes.Select(name => state.UnplacedVolumes.GetValueOrDefault(name)).OfType<UnplacedVolume>();
+
+    /// <summary>If this fails, <see cref="StandaloneSync"/> confirms or removes the reservation later.</summary>
+    private Task TryChangeAsync(Func<StandaloneContainer, Change> change) => StandaloneSync.IgnoreFailureAsync(
+        _manager.UntilAcceptedAsync(_ => Reservation is { } stored ? [change(stored)] : [], CancellationToken.None));
+}

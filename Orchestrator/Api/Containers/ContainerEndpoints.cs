@@ -1,0 +1,121 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Engines;
+using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Containers;
+
+/// <summary>Docker's routes for containers and execs. Each goes to the engine that has the container.</summary>
+internal sealed class ContainerEndpoints(ApiContext context)
+{
+    private const string Get = "GET", Post = "POST";
+
+    private delegate Task Handler(HttpContext http, LocatedContainer container, string target);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet("/containers/json", http => ContainerList.RespondAsync(http, context.Engines.For(http)))
+            .Requires(Verb.Read, "engine");
+        routes.MapPost("/containers/create", http => ContainerCreation.RespondAsync(http, context))
+            .Requires(Verb.Create, "container");
+        routes.MapPost("/commit", CommitAsync).Requires(Verb.Create, "engine-image");
+
+        Map(Get, "/json", Verb.Read, "engine", InspectAsync);
+        Map(Get, "/stats", Verb.Read, "container-usage", ForwardAsync);
+        Map(Post, "/wait", Verb.Read, "container-usage", ForwardAsync);
+        Map(Get, "/logs", Verb.Read, "container-log", ForwardAsync);
+        // With the right arguments, ps prints the environment.
+        Map(Get, "/top", Verb.Read, "container-process", ForwardAsync);
+        foreach (var action in new[] { "/archive", "/export", "/changes" })
+            Map(Get, action, Verb.Read, "container-file", ForwardAsync);
+        Map("HEAD", "/archive", Verb.Read, "container-file", ForwardAsync);
+        Map("PUT", "/archive", Verb.Update, "container-file", ForwardAsync);
+        Map(Post, "/exec", Verb.Create, "container-process", CreateExecAsync);
+        Map(Post, "/attach", Verb.Update, "container-process", HijackAsync);
+        Map(Get, "/attach/ws", Verb.Update, "container-process", HijackAsync);
+        Map(Post, "/resize", Verb.Update, "container-process", ForwardAsync);
+        foreach (var action in new[] { "/start", "/stop", "/restart", "/kill", "/pause", "/unpause", "/update" })
+            Map(Post, action, Verb.Update, "container", ForwardAsync);
+        Map(Post, "/rename", Verb.Update, "container", RenameAsync);
+        Map("DELETE", "", Verb.Delete, "container", ChangeAsync);
+
+        routes.MapGet("/exec/{id}/json", async http => await (await ExecAsync(http)).ForwardAsync(http))
+            .Requires(Verb.Read, "container-process");
+        routes.MapPost("/exec/{id}/start", async http => await (await ExecAsync(http)).HijackAsync(http))
+            .Requires(Verb.Create, "container-process");
+        routes.MapPost("/exec/{id}/resize", async http => await (await ExecAsync(http)).ForwardAsync(http))
+            .Requires(Verb.Update, "container-process");
+
+        void Map(string method, string action, Verb verb, string kind, Handler handler)
+        {
+            foreach (var prefix in new[] { "/containers/{id}", "/containers/{node}/{id}" })
+                routes.MapMethods(prefix + action, [method], async http =>
+                {
+                    var container = await FindAsync(http, $"{http.RouteText("node")}/{http.RouteText("id")}");
+                    await handler(http, container, container.TargetOf(http, action));
+                }).Requires(verb, kind);
+        }
+    }
+
+    private static Task ForwardAsync(HttpContext http, LocatedContainer container, string target) =>
+        container.Engine.ForwardAsync(http, target);
+
+    private static Task HijackAsync(HttpContext http, LocatedContainer container, string target) =>
+        container.Engine.HijackAsync(http, target);
+
+    private static async Task InspectAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        var (view, engine, _) = container;
+        var found = await engine.GetAsync(target, http.RequestAborted, http.Version());
+        await NetworkIds.ToClientAsync(view, engine, [found], http.RequestAborted);
+        if (view.IsCluster)
+        {
+            view.Directory.Remember(found.Text("Id"), engine);
+            ContainerNodes.AddToInspected(found, engine.Node!);
+        }
+        await EngineJson.RespondAsync(http, found);
+    }
+
+    private static async Task CreateExecAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        var created = await container.Engine.CallAsync(
+            HttpMethod.Post, target, await EngineJson.ReadAsync(http), http.RequestAborted, http.Version());
+        container.View.Directory.Remember(created.Text("Id"), container.Engine);
+        await EngineJson.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
+    }
+
+    private static Task RenameAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        var name = http.Argument("name").TrimStart('/');
+        return container.View.Manager?.Store.Current.Named(StoredKinds.Standalones, name) is { } other
+            && other.NodeId != container.Engine.Node?.Id
+                ? throw ContainerRequest.NameConflict(name, other.ContainerId)
+                : ChangeAsync(http, container, target);
+    }
+
+    /// <summary>For changes that free a name: the client's next request may use it.</summary>
+    private static Task ChangeAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        if (container.View.Manager is { } manager)
+            http.Response.OnStarting(() => StandaloneSync.TrySyncAsync(manager, container.Engine, http.RequestAborted));
+        return container.Engine.ForwardAsync(http, target);
+    }
+
+    private async Task CommitAsync(HttpContext http)
+    {
+        var container = await FindAsync(http, http.Argument("container"));
+        var query = http.Request.Query.Where(argument => argument.Key != "container");
+        await container.Engine.ForwardAsync(
+            http, "/commit" + QueryString.Create(query).Add("container", container.Id).ToUriComponent());
+    }
+
+    private Task<LocatedContainer> FindAsync(HttpContext http, string text) =>
+        ContainerLocator.FindAsync(context.Engines.For(http), text.TrimStart('/'), http.RequestAborted);
+
+    private Task<NodeEngine> ExecAsync(HttpContext http) =>
+        ContainerLocator.FindExecAsync(context.Engines.For(http), http);
+}

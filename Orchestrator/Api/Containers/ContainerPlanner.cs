@@ -1,0 +1,156 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Engines;
+using Orchestrator.Model;
+using Orchestrator.Scheduling;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Containers;
+
+/// <summary>Decides the node of a new standalone container. Pure.</summary>
+/// <param name="surveys">of the engines that responded</param>
+/// <param name="unreachable">why the others did not</param>
+/// <param name="self">the manager that has the request</param>
+internal sealed class ContainerPlanner(
+    ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
+    IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
+{
+    /// <summary>Compose creates a container's replacement, with the same labels, before it stops the old one.</summary>
+    private static readonly string[] ComposeIdentity =
+        ["com.docker.compose.project", "com.docker.compose.service", "com.docker.compose.container-number"];
+
+    /// <returns>the record that reserves the container's name and resources</returns>
+    /// <exception cref="ApiException">never a 404, which clients take for a missing image</exception>
+    public StandaloneContainer Plan(StateSnapshot state, string id, DateTimeOffset now)
+    {
+        RequireFreeName(state);
+        var predecessor = PredecessorOf(state);
+        List<Requirement> requirements =
+            [.. request.Dependencies.Select(Beside), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+        foreach (var volume in request.Volumes)
+            if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
+                requirements.Add(requirement);
+        var spec = request.Spec with
+        {
+            Template = request.Spec.Template with
+            {
+                Networks =
+                [
+                    .. request.Networks.Select(name => NetworkIds.InCluster(state, name)).OfType<SwarmNetwork>()
+                        .Distinct().Select(network => new NetworkAttachment { Network = network.Key }),
+                ],
+            },
+        };
+        var placement = ContainerPlacement.Choose(
+            predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
+            spec, node => ObjectionTo(node, requirements),
+            // Host paths most likely mean those of the host where the command was typed.
+            predecessor?.NodeId ?? (request.MountsHostPaths ? self : null), id);
+        return new StandaloneContainer
+        {
+            Id = id,
+            Meta = ObjectMeta.New(now),
+            NodeId = placement.Node?.Id ?? throw NoNode(placement.Refusals),
+            Name = request.Name,
+            Image = request.Image,
+            Labels = spec.Template.Container.Labels,
+            Reservations = spec.Template.Resources!.Reservations!,
+            Ports = spec.Endpoint!.Ports,
+            Volumes = [.. request.Volumes],
+            IsActive = true,
+        };
+    }
+
+    private static ApiException NoNode(ImmutableArray<string> refusals)
+    {
+        const int Shown = 10;
+        var rest = refusals.Length > Shown ? $"; and {refusals.Length - Shown} more nodes" : "";
+        return ApiException.Conflict(
+            $"no suitable node ({string.Join("; ", refusals.Take(Shown))}{rest})", ErrorCodes.NoSuitableNode);
+    }
+
+    private string? ObjectionTo(Node node, List<Requirement> requirements) =>
+        !node.Description.RunsImages ? "the node runs tasks as plain processes"
+        : !surveys.ContainsKey(node.Id) ? unreachable.GetValueOrDefault(node.Id, "the node is not available")
+        : requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Objection;
+
+    private void RequireFreeName(StateSnapshot state)
+    {
+        if (request.Name.Length == 0)
+            return;
+        var holder = state.Named(StoredKinds.Standalones, request.Name)?.ContainerId
+            ?? surveys.Values.Select(survey => survey.Named(request.Name)?.Text("Id")).FirstOrDefault(id => id != null);
+        if (holder is not null)
+            throw ContainerRequest.NameConflict(request.Name, holder);
+    }
+
+    private StandaloneContainer? PredecessorOf(StateSnapshot state)
+    {
+        var labels = request.Spec.Template.Container.Labels;
+        return !ComposeIdentity.All(labels.ContainsKey) || IsOneOff(labels) ? null
+            : state.Standalones.Values.FirstOrDefault(other => !IsOneOff(other.Labels)
+                && ComposeIdentity.All(label => other.Labels.GetValueOrDefault(label) == labels[label]));
+
+        static bool IsOneOff(ImmutableSortedDictionary<string, string> labels) =>
+            labels.GetValueOrDefault("com.docker.compose.oneoff") == "True";
+    }
+
+    /// <param name="text">a name or id, optionally after <c>NODE/</c></param>
+    private Requirement Beside(string text)
+    {
+        var name = text[(text.LastIndexOf('/') + 1)..];
+        var nodes = Where(survey => survey.Named(name) is not null) is { Count: > 0 } named ? named
+            : Where(survey => name.Length > 0 && survey.HasIdPrefix(name));
+        return nodes.Count > 0
+            ? new Requirement(nodes, $"container {text} is on another node")
+            : throw ApiException.Bad($"No such container: {text}{UnreachableNote}");
+    }
+
+    private IEnumerable<Requirement> OnNetwork(StateSnapshot state, string name)
+    {
+        if (NetworkIds.InCluster(state, name) is { } network)
+        {
+            NetworkIds.RequireAttachable(network);
+            return [];
+        }
+        return Where(survey => survey.Networks.Any(local => local.IsNamed(name))) is { Count: > 0 } nodes
+            ? [new Requirement(nodes, $"network {name} is local to another node")]
+            : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
+    }
+
+    /// <summary>A container follows its data, and never gets an empty volume because the data's node is down.</summary>
+    /// <returns>null when the volume does not exist yet</returns>
+    private Requirement? WithVolume(
+        StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
+    {
+        var nodes = Where(survey => survey.Volumes.Contains(name));
+        nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
+        nodes.UnionWith(state.Nodes.Values
+            .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
+            .Select(node => node.Id));
+        if (predecessor?.Volumes.Contains(name) == true)
+            nodes = [predecessor.NodeId];
+        Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
+        if (holders.Length == 0)
+            return null;
+        Node[] eligible =
+        [
+            .. holders.Where(node => ContainerPlacement.MeetsConstraints(node, request.Spec)
+                && others.All(other => other.Nodes.Contains(node.Id))),
+        ];
+        if (eligible.Length > 1 && eligible.Any(node => node.Description.Volumes?.Find(name)?.IsLocal != false))
+            throw ApiException.Conflict(
+                $"volume {name} exists on {string.Join(" and ", eligible.Select(Hostname))}, with separate data: "
+                + $"choose one with -e constraint:node=={Hostname(eligible[0])}");
+        return new Requirement(nodes, $"volume {name} is on {string.Join(" and ", holders.Select(Hostname))}");
+
+        static string Hostname(Node node) => node.Description.Hostname;
+    }
+
+    private string UnreachableNote => unreachable.Count == 0 ? "" : $" ({string.Join("; ", unreachable.Values)})";
+
+    private HashSet<NodeId> Where(Func<NodeSurvey, bool> has) =>
+        [.. surveys.Where(survey => has(survey.Value)).Select(survey => survey.Key)];
+
+    /// <param name="Objection">the reason against every other node</param>
+    private sealed record Requirement(HashSet<NodeId> Nodes, string Objection);
+}

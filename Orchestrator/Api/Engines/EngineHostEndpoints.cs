@@ -1,0 +1,47 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Http;
+using Orchestrator.Security.Access;
+
+namespace Orchestrator.Api.Engines;
+
+/// <summary>Docker's routes that concern one engine as a whole: plugins, disk usage and pruning.</summary>
+internal sealed class EngineHostEndpoints(ApiContext context)
+{
+    /// <summary>From this API version on, pruning keeps named volumes unless the filter <c>all</c> is set.</summary>
+    private const int AnonymousPrune = 42;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        // Without an engine, lists are empty and objects are missing: `docker inspect` tries every kind in turn.
+        routes.MapGet("/plugins", http => context.Engines.Local is null
+            ? EngineJson.RespondAsync(http, new JsonArray())
+            : ForwardAsync(http)).Requires(Verb.Read, "engine-host");
+        routes.MapGet("/plugins/{**id}", http => context.Engines.Local is null
+            ? throw ApiException.Missing($"No such plugin: {http.RouteText("id").Split("/json")[0]}")
+            : ForwardAsync(http)).Requires(Verb.Read, "engine-host");
+        routes.MapMethods("/plugins/{**id}", [HttpMethods.Post, HttpMethods.Delete], ForwardAsync)
+            .Requires(Verb.Update, "engine-host");
+        routes.MapGet("/system/df", ForwardAsync).Requires(Verb.Read, "engine-host");
+        foreach (var kind in new[] { "containers", "images", "volumes", "build" })
+            routes.MapPost($"/{kind}/prune", PruneAsync).Requires(Verb.Prune, "engine-host");
+    }
+
+    private Task ForwardAsync(HttpContext http) => context.Engines.For(http).Local.ForwardAsync(http);
+
+    /// <summary>Never on all nodes at once: the volume of a stopped database counts as unused.</summary>
+    private async Task PruneAsync(HttpContext http)
+    {
+        var (view, filters) = (context.Engines.For(http), ListFilters.Unchecked(http));
+        var engine = !view.IsCluster ? view.Local
+            : view.Only(filters[EngineFilters.Node]).Engines is [var only] ? only
+            : throw ApiException.Bad("pruning applies to one node at a time: add --filter node=NAME");
+        if (http.Request.Path == "/volumes/prune" && http.Version() >= AnonymousPrune
+            && await engine.VersionAsync(http.RequestAborted) < AnonymousPrune)
+            throw ApiException.Bad($"the Docker engine of {engine.Name} is older than version 23, and would also "
+                + "delete all unused named volumes: set DOCKER_API_VERSION=1.41 to confirm that");
+        await engine.ForwardAsync(http, EngineFilters.TargetOf(http, filters));
+    }
+}

@@ -1,0 +1,31 @@
+using System.Buffers;
+
+namespace Orchestrator.Primitives;
+
+public static class StreamCopy
+{
+    private const int BufferBytes = 256 * 1024;
+
+    /// <summary>Larger reads than <see cref="Stream.CopyToAsync(Stream)"/>, which passes on each 4 kB block.</summary>
+    public static async Task CopyAsync(Stream source, Stream target, CancellationToken ct)
+    {
+        while (true)
+        {
+            // An empty read waits for data, so that an idle stream holds no buffer.
+            _ = await source.ReadAsync(Memory<byte>.Empty, ct);
+            var buffer = ArrayPool<byte>.Shared.Rent(BufferBytes);
+            try
+            {
+                var count = await source.ReadAsync(buffer, ct);
+                if (count == 0)
+                    return;
+                await target.WriteAsync(buffer.AsMemory(0, count), ct);
+                await target.FlushAsync(ct);
+            }
+            finally
+            {
+                ArrayPool<byte>.Shared.Return(buffer);
+            }
+        }
+    }
+}
