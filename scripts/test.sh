@@ -55,7 +55,7 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
-lane applications Integration.ApplicationTests ComposeFilesLabTests OldestEngineTests
+lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
 filters[unit]=${unclaimed:1}
@@ -83,7 +83,8 @@ install_prerequisites() {
   [[ $tier != long ]] || packages+=(debootstrap)
   scripts/need-packages.sh "${packages[@]}" || return
   # Ahead of the tests, whose timeouts leave no room for downloads.
-  ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; }
+  ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; } || return
+  if ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache tools; fi
 }
 
 build_native() {

@@ -279,7 +279,7 @@ public sealed class WebUiServerTests
         _certificate = WebCertificate.OfOurOwn(
             Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
         var context = new HostContext(options with { SocketPath = HostPath("api.sock") }, TimeProvider.System, NullLoggerFactory.Instance);
-        _socket = await ApiServer.StartAsync(context, _host.Context);
+        _socket = await ApiServer.StartAsync(context, _host.Context, new ApiSockets());
         _server = await WebUiServer.StartAsync(context, _host.Context, _certificate);
         _client = new HttpClient(new SocketsHttpHandler { UseCookies = false })
         {

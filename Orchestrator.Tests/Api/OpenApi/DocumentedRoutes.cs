@@ -21,7 +21,14 @@ internal static class DocumentedRoutes
     [
         "/_ping", "/auth", "/distribution/{**name}", "/events", "/info", "/version",
         "/configs", "/configs/create", "/configs/{id}", "/configs/{id}/update",
-        "/containers/json", "/containers/{id}/json", "/images/json", "/images/{**id}", "/plugins", "/plugins/{**id}",
+        "/containers/json", "/containers/create", "/containers/prune", "/commit",
+        .. from prefix in new[] { "/containers/{id}", "/containers/{node}/{id}" }
+           from action in ("/json /stats /wait /logs /top /archive /export /changes /exec /attach /attach/ws /resize "
+               + "/start /stop /restart /kill /pause /unpause /update /rename ").Split(' ')
+           select prefix + action,
+        "/exec/{id}/json", "/exec/{id}/start", "/exec/{id}/resize",
+        "/images/json", "/images/get", "/images/search", "/images/create", "/images/load", "/images/prune", "/images/{**id}",
+        "/build", "/build/cancel", "/build/prune", "/session", "/grpc", "/plugins", "/plugins/{**id}", "/system/df",
         "/networks", "/networks/create", "/networks/prune", "/networks/{id}", "/networks/{id}/connect",
         "/networks/{id}/disconnect",
         "/nodes", "/nodes/{id}", "/nodes/{id}/update",
@@ -29,7 +36,7 @@ internal static class DocumentedRoutes
         "/services", "/services/create", "/services/{id}", "/services/{id}/logs", "/services/{id}/update",
         "/swarm", "/swarm/init", "/swarm/join", "/swarm/leave", "/swarm/unlock", "/swarm/unlockkey", "/swarm/update",
         "/tasks", "/tasks/{id}", "/tasks/{id}/logs",
-        "/volumes", "/volumes/{id}",
+        "/volumes", "/volumes/create", "/volumes/prune", "/volumes/{**id}",
         "/{**path}",
     ];
 

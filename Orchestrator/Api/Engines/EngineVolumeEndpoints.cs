@@ -37,8 +37,11 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var target = EngineFilters.TargetOf(http, filters);
         var (found, missing) = await view.Only(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
-        var placed = found.SelectMany(list =>
-            list.Value.Field("Volumes").Items().Select(volume => Qualified(volume, list.Engine)));
+        // Compose compares these names with its containers' mounts, and recreates a container if they differ.
+        var isCompose = filters["label"].Any(
+            label => label.StartsWith("com.docker.compose.", StringComparison.Ordinal));
+        var placed = found.SelectMany(list => list.Value.Field("Volumes").Items()
+            .Select(volume => WithNode(isCompose ? volume : Qualified(volume, list.Engine), list.Engine)));
         var lastKnown = missing.SelectMany(node => (node.Engine.Node!.Description.Volumes?.Volumes ?? [])
             .Select(volume => new UnplacedVolume { Name = $"{node.Engine.Name}/{volume.Name}", Driver = "Host Down" })
             .Where(volume => filters["dangling"].Count == 0 && Fits(volume)));

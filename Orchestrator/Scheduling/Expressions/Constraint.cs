@@ -28,7 +28,8 @@ public sealed class Constraint
     internal Expression Expression => _expression;
 
     /// <summary>Null when the node does not have what is asked about.</summary>
-    public string? ValueOn(Node node) => _attribute.ValueOf(node);
+    public string? ValueOn(Node node) =>
+        Expression.Key == "node" ? _attribute.Alias(node) : _attribute.ValueOf(node);
 
     public bool Holds(Node node)
     {
