@@ -29,7 +29,7 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
             .SelectMany(device => device.Addresses).ToHashSet();
         var table = new Conntrack(programs, settings.HostSpace);
         foreach (var family in Conntrack.Families(settings.HasIpv6))
-            await table.DeleteAsync(
+            await table.DeleteMatchingAsync(
                 family,
                 (await table.ListAsync(family, ct)).Where(IsStale).Select(flow => string.Create(
                     CultureInfo.InvariantCulture,

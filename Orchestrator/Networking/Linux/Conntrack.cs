@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace Orchestrator.Networking.Linux;
 
@@ -16,8 +17,34 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
             .Split('\n').Select(Flow.Parse).OfType<Flow>(),
     ];
 
+    /// <summary>Deletes these entries, but none that has replaced one of them since it was listed.</summary>
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal async Task DeleteAsync(string family, IReadOnlyCollection<Flow> flows, CancellationToken ct)
+    {
+        if (flows.Count == 0)
+            return;
+        using var socket = new ConntrackSocket(space);
+        foreach (var flow in flows.Where(flow => flow.HasPorts))
+            socket.Delete(flow);
+        await DeleteMatchingAsync(
+            family,
+            flows.Where(flow => !flow.HasPorts).Select(flow => $"-p {(int)flow.Protocol} --reply-src {flow.Server}"),
+            ct);
+    }
+
+    /// <summary>Deletes those of the TCP entries that are still in <c>SYN_SENT</c>.</summary>
+    /// <exception cref="NetworkException">the kernel refuses</exception>
+    internal void DeleteUnanswered(IEnumerable<Flow> flows)
+    {
+        using var socket = new ConntrackSocket(space);
+        foreach (var flow in flows)
+            if (socket.IsUnanswered(flow))
+                socket.Delete(flow);
+    }
+
+    /// <summary>Must not select TCP entries: see <see cref="ConntrackSocket"/>.</summary>
     /// <param name="selections">arguments of <c>conntrack -D</c>, separated by spaces</param>
-    internal async Task DeleteAsync(string family, IEnumerable<string> selections, CancellationToken ct)
+    internal async Task DeleteMatchingAsync(string family, IEnumerable<string> selections, CancellationToken ct)
     {
         foreach (var selection in selections.Distinct())
             try
@@ -35,21 +62,37 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
 /// <param name="State">of TCP; empty for other protocols</param>
 /// <param name="Destination">the address that the client sent to</param>
 /// <param name="Port">the port that the client sent to; 0 for protocols without ports</param>
-/// <param name="Server">the destination after NAT</param>
-internal sealed record Flow(bool IsUdp, string State, IPAddress Destination, uint Port, IPAddress Server)
+/// <param name="ReplySource">the server after NAT</param>
+/// <param name="ReplyDestination">the client after NAT</param>
+internal sealed record Flow(
+    ProtocolType Protocol, string State, IPAddress Destination, uint Port, IPEndPoint ReplySource,
+    IPEndPoint ReplyDestination, uint Mark)
 {
+    internal bool IsUdp => Protocol == ProtocolType.Udp;
+
+    internal bool HasPorts => Port != 0;
+
+    /// <summary>The destination after NAT.</summary>
+    internal IPAddress Server => ReplySource.Address;
+
     /// <param name="line"><c>tcp 6 29 SYN_SENT src=CLIENT dst=… sport=… dport=… src=SERVER dst=… …</c></param>
     internal static Flow? Parse(string line)
     {
         var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return IPAddress.TryParse(Values("dst=").FirstOrDefault(), out var destination)
             && IPAddress.TryParse(Values("src=").LastOrDefault(), out var server)
+            && IPAddress.TryParse(Values("dst=").Last(), out var client)
             ? new Flow(
-                words[0] == "udp", words[0] == "tcp" ? words[3] : "", destination,
-                uint.Parse(Values("dport=").FirstOrDefault("0"), CultureInfo.InvariantCulture), server)
+                (ProtocolType)Number(words[1]), words[0] == "tcp" ? words[3] : "", destination,
+                Number(Values("dport=").FirstOrDefault("0")), new IPEndPoint(server, (int)Last("sport=")),
+                new IPEndPoint(client, (int)Last("dport=")), Last("mark="))
             : null;
 
         IEnumerable<string> Values(string key) =>
             words.Where(word => word.StartsWith(key, StringComparison.Ordinal)).Select(word => word[key.Length..]);
+
+        uint Last(string key) => Number(Values(key).LastOrDefault("0"));
+
+        static uint Number(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
     }
 }

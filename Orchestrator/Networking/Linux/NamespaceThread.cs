@@ -61,10 +61,11 @@ internal static partial class NamespaceThread
     internal static Socket OpenSocket(string space, SocketType type) => new(
         new SafeSocketHandle(Open(space, InternetFamily, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
 
-    /// <summary>An rtnetlink socket in that namespace. Each write and each read is one message.</summary>
-    internal static FileStream OpenNetlink(string space) => new(
-        new SafeFileHandle(Open(space, NetlinkFamily, SocketType.Raw, 0), ownsHandle: true), FileAccess.ReadWrite,
-        bufferSize: 0);
+    /// <summary>A netlink socket in that namespace. Each write and each read is one message.</summary>
+    /// <param name="protocol">from <c>linux/netlink.h</c>; the default is rtnetlink</param>
+    internal static FileStream OpenNetlink(string space, int protocol = 0) => new(
+        new SafeFileHandle(Open(space, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true),
+        FileAccess.ReadWrite, bufferSize: 0);
 
     private static int Open(string space, int family, SocketType type, int protocol)
     {

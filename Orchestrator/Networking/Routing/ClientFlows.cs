@@ -33,21 +33,22 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
         string family, IReadOnlySet<IPAddress> leaving, Func<IPAddress, bool> isGone,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
-        var flows = await _table.ListAsync(family, ct);
-        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination)
-                && flow.State is "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK")
-            .Select(flow => flow.Server).ToHashSet();
-        var gone = flows.Select(flow => flow.Server).Except(inUse).Where(isGone);
-        await _table.DeleteAsync(family, gone.Select(server => $"--reply-src {server}"), ct);
+        // An outside server may have an address from the subnet of a network that its client is not on.
+        var flows = Array.FindAll(await _table.ListAsync(family, ct), flow => flow.Mark != RouterRules.OutboundMark);
 
+        // An unanswered connection counts too: its handshake may complete at any moment.
+        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination)
+                && flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK")
+            .Select(flow => flow.Server).ToHashSet();
+        var gone = flows.Select(flow => flow.Server).Except(inUse).Where(isGone).ToHashSet();
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
-            family, moved.Where(flow => flow.IsUdp).Select(flow => $"-p udp --reply-src {flow.Server}"), ct);
-        var unanswered = Array.FindAll(moved, flow => flow.State == Unanswered);
-        if (unanswered.Length > 0)
+            family, [.. flows.Where(flow => gone.Contains(flow.Server)), .. moved.Where(flow => flow.IsUdp)], ct);
+        if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
+        {
             await Task.Delay(AnswerTime, time, ct);
-        await _table.DeleteAsync(
-            family, unanswered.Select(flow => $"-p tcp --state {Unanswered} --reply-src {flow.Server}"), ct);
+            _table.DeleteUnanswered(unanswered);
+        }
         return inUse;
     }
 }

@@ -23,6 +23,9 @@ namespace Orchestrator.Networking.Routing;
 /// </remarks>
 internal static class RouterRules
 {
+    /// <summary>The mark of a connection from a task to a server outside the cluster's networks.</summary>
+    internal const uint OutboundMark = 0x40000;
+
     /// <summary>Sets and maps of which <see cref="RouterState"/> says all that is in them.</summary>
     internal static readonly ImmutableArray<RuleSet> Sets =
     [

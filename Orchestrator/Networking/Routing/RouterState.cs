@@ -103,7 +103,7 @@ internal sealed record RouterState(
         // are apart and yet hide nothing.
         rules.Add(network.Internal
             ? "reject with icmpx admin-prohibited"
-            : "ct mark set 0x40000 meta mark set 0x20000 accept");
+            : $"ct mark set 0x{RouterRules.OutboundMark:x} meta mark set 0x20000 accept");
         Chains[$"net_{network.Number}"] = string.Join('\n', rules);
         if (Ip(network.Gateway) is { } gateway)
             Links[$"addr {gateway}"] = new LinkEntry(
