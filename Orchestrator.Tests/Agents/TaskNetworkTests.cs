@@ -102,6 +102,10 @@ internal sealed class TaskNetworkTests
 
     [TestCase("0500000A:0050", "01", true)]
     [TestCase("0500000A:0050", "08", true)]
+    [TestCase("0500000A:0050", "04", true)] // closed by the program, but not yet acknowledged
+    [TestCase("0500000A:0050", "09", true)]
+    [TestCase("0500000A:0050", "0B", true)]
+    [TestCase("0500000A:0050", "05", false)] // the client has acknowledged everything
     [TestCase("0500000A:0050", "06", false)] // over
     [TestCase("0500000A:9C40", "01", false)] // to somebody else's port, from here
     public void A_task_is_in_use_while_there_are_connections_to_ports_that_it_listens_on(
@@ -116,6 +120,8 @@ internal sealed class TaskNetworkTests
     [TestCase("01", "00000000:00000000", 0, false)] // idle
     [TestCase("01", "00000000:00000012", 0, true)] // not read
     [TestCase("08", "00000012:00000000", 0, true)] // not sent
+    [TestCase("04", "00000012:00000000", 0, true)] // not sent, and closed by the program
+    [TestCase("04", "00000001:00000000", 0, false)] // only the FIN is unacknowledged
     [TestCase("03", "00000000:00000000", 0, true)] // there is no room for it
     [TestCase("06", "00000000:00000012", 0, false)] // over
     [TestCase("01", "00000000:00000000", 1, true)] // not taken

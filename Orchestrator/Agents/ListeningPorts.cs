@@ -11,9 +11,16 @@ internal static class ListeningPorts
 
     /// <summary>Bytes to send and to read; of a socket that listens, connections that nobody has taken.</summary>
     private const string Empty = "00000000:00000000";
+    private const string OnlyFinToSend = "00000001:";
 
-    /// <summary>Established, being so, and closed by the other side only: somebody may wait for an answer.</summary>
-    private static readonly ImmutableArray<string> Open = ["01", Opening, "08"];
+    /// <summary>
+    /// FIN_WAIT1, LAST_ACK and CLOSING: the program has closed the socket, but the kernel has yet to deliver the rest
+    /// of the response. It cannot do that once the task's interface is removed.
+    /// </summary>
+    private static readonly ImmutableArray<string> Closing = ["04", "09", "0B"];
+
+    /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
+    private static readonly ImmutableArray<string> Open = ["01", Opening, "08", .. Closing];
 
     /// <summary>Ends of addresses that only the namespace itself reaches: 127.x.x.x and ::1, bytes turned.</summary>
     private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
@@ -37,10 +44,7 @@ internal static class ListeningPorts
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
     {
-        var connections = onlyUnserved
-            ? PortsOf(table, (state, queues) =>
-                state == Opening || (queues != Empty && (state == Listening || IsOpen(state))))
-            : PortsOf(table, (state, _) => IsOpen(state));
+        var connections = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => IsOpen(state));
         return connections.Any(In(table).ToHashSet().Contains);
     }
 
@@ -48,6 +52,11 @@ internal static class ListeningPorts
     public static IEnumerable<uint> In(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
 
     private static bool IsOpen(string state) => Open.Contains(state);
+
+    /// <summary>A lone FIN does not count: clients that have vanished are common, and never acknowledge it.</summary>
+    private static bool IsUnserved(string state, string queues) => Closing.Contains(state)
+        ? !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal)
+        : state == Opening || (queues != Empty && (state == Listening || IsOpen(state)));
 
     /// <param name="isIn">by state and queues</param>
     private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> isIn)
