@@ -125,7 +125,7 @@ public sealed class BadInputTests
     [TestCase(""" "LogDriver":{"Name":"a\u0000"} """, 400, "LogDriver.Name: a value contains a NUL character")]
     [TestCase(""" "Placement":{"Constraints":[null]} """, 400, "expected a key")]
     [TestCase(""" "Placement":{"Preferences":[{}]} """, 400, "only Spread is supported")]
-    [TestCase(""" "Placement":{"Preferences":[{"Spread":{"SpreadDescriptor":"zone"}}]} """, 400, "cannot spread over 'zone'")]
+    [TestCase(""" "Placement":{"Preferences":[{"Spread":{"SpreadDescriptor":"node.zone"}}]} """, 400, "cannot spread over 'node.zone'")]
     [TestCase(""" "Placement":{"Preferences":[{"Spread":{"SpreadDescriptor":"node.labels.a==b"}}]} """, 400, "cannot spread")]
     [TestCase(""" "Runtime":"plugin" """, 501, "only the runtime 'container'")]
     [TestCase(""" "Networks":[{"Target":"n"}] """, 404, "network n not found")]

@@ -104,7 +104,7 @@ public sealed class FreshnessTests
         Assert.That(answer.Body, Does.Contain("3 managers, 1 reachable: 2 are needed"));
     }
 
-    /// <summary>What is added to this list must need nothing of the cluster's state.</summary>
+    /// <summary>What is added to this list must need nothing of the cluster's state, or confirm it itself.</summary>
     [Test]
     public void Only_these_endpoints_answer_without_the_managers()
     {
@@ -112,7 +112,8 @@ public sealed class FreshnessTests
             .Select(endpoint => endpoint.RoutePattern.RawText!.Split('/')[1]).Distinct().Order();
         Assert.That(exempt, Is.EqualTo(new[]
         {
-            "_ping", "auth", "containers", "distribution", "images", "info", "metrics", "plugins", "swarm", "swarmnet", "version", "volumes", "{**path}",
+            "_ping", "auth", "build", "commit", "containers", "distribution", "exec", "grpc", "images", "info", "metrics", "plugins", "session",
+            "swarm", "swarmnet", "system", "version", "volumes", "{**path}",
         }));
         var swarm = host.Endpoints.Where(endpoint => endpoint.RoutePattern.RawText!.StartsWith("/swarm", StringComparison.Ordinal)
             && endpoint.Metadata.GetMetadata<AnswersAlways>() is not null).Select(endpoint => endpoint.RoutePattern.RawText).Distinct();

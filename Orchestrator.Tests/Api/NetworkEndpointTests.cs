@@ -365,13 +365,20 @@ public sealed class NetworkEndpointTests
         Assert.That((string?)answer.Json["Warnings"]?[0], isTold ? Does.StartWith("swarmnet.balance=source has no effect") : Is.Null);
     }
 
+    [Test]
+    public async Task A_network_without_a_driver_is_an_overlay_that_containers_can_join()
+    {
+        await host.PostAsync("/networks/create", """{"Name":"plain"}""");
+        Assert.That(host.State.NetworkNamed("plain")!.Spec, Has.Property("Driver").EqualTo("overlay").And.Property("Attachable").True);
+    }
+
     [TestCase("connect")]
     [TestCase("disconnect")]
-    public async Task Containers_are_the_engines(string verb)
+    public async Task A_container_that_no_engine_has_is_named(string verb)
     {
         var answer = await host.PostAsync($"/networks/my_net/{verb}", """{"Container":"x"}""");
-        Assert.That(answer.Status, Is.EqualTo(501));
-        Assert.That(answer.Message, Does.Contain($"docker -H unix:///var/run/docker.sock network {verb} my_net CONTAINER"));
+        Assert.That(answer.Status, Is.EqualTo(404));
+        Assert.That(answer.Message, Does.StartWith("No such container: x"));
     }
 
     [Test]

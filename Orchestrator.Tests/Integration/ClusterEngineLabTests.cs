@@ -101,7 +101,7 @@ internal sealed class ClusterEngineLabTests
             """);
 
         await ComposeAsync("1", "up", "-d");
-        await Eventually.Get("the other node's response", () => RunComposeAsync("1", "exec", "-T", "db", "wget", "-T5", "-qO-", "http://web"),
+        await Eventually.Get("the other node's response", () => RunComposeAsync("1", "exec", "-T", "db", "timeout", "5", "wget", "-qO-", "http://web"),
             result => result.Output.StartsWith("built answers", StringComparison.Ordinal));
         await ComposeAsync("1", "exec", "-T", "db", "sh", "-c", "echo kept >/data/file");
         var first = await ComposeAsync("1", "ps", "-q", "db");

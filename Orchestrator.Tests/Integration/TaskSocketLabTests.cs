@@ -62,7 +62,7 @@ internal sealed class TaskSocketLabTests
                   /traefik --global.checknewversion=false --entrypoints.web.address=:80 --providers.swarm.exposedbydefault=false
                   --providers.swarm.network=edge_default --providers.swarm.refreshseconds=1
                 ports: ["80:80"]
-                volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "{{traefik}}:/traefik:ro"]
+                volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "{{traefik}}:/traefik:ro", "/lib:/lib:ro", "/lib64:/lib64:ro"]
                 deploy: {placement: {constraints: [node.role == manager]} }
               prometheus:
                 image: busybox:local

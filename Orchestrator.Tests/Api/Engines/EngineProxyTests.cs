@@ -40,6 +40,18 @@ public sealed class EngineProxyTests
     }
 
     [Test]
+    public async Task The_end_of_output_closes_an_upgraded_connection_whose_input_is_still_open()
+    {
+        await using var rig = await Rig.StartAsync();
+        await using var client = await rig.SendAsync(ExecStart);
+        var (_, engine) = await rig.AcceptAsync();
+        await ReadUntilAsync(engine, "{}");
+        await WriteAsync(engine, Upgraded + "output");
+        await engine.DisposeAsync();
+        Assert.That(await ReadUntilAsync(client, null), Does.EndWith("\r\n\r\noutput"));
+    }
+
+    [Test]
     public async Task A_refused_upgrade_leaves_the_connection_with_swarmnet()
     {
         await using var rig = await Rig.StartAsync();

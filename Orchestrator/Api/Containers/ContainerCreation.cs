@@ -48,7 +48,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             await CreateVolumesAsync(engine, ct);
             var created = await EngineContainers.CreateAsync(
                 http, context, engine, request.ToEngine(_id, engine.Name), CancellationToken.None);
-            view.Directory.Remember(created.Text("Id"), engine);
+            view.Clients.Remember(created.Text("Id"), engine);
             await TryChangeAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
             return created;
         }

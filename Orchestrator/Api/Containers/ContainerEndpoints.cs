@@ -74,7 +74,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await NetworkIds.ToClientAsync(view, engine, [found], http.RequestAborted);
         if (view.IsCluster)
         {
-            view.Directory.Remember(found.Text("Id"), engine);
+            view.Clients.Remember(found.Text("Id"), engine);
             ContainerNodes.AddToInspected(found, engine.Node!);
         }
         await EngineJson.RespondAsync(http, found);
@@ -84,7 +84,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
     {
         var created = await container.Engine.CallAsync(
             HttpMethod.Post, target, await EngineJson.ReadAsync(http), http.RequestAborted, http.Version());
-        container.View.Directory.Remember(created.Text("Id"), container.Engine);
+        container.View.Clients.Remember(created.Text("Id"), container.Engine);
         await EngineJson.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
     }
 

@@ -30,7 +30,7 @@ internal static class ContainerLocator
             return view.Engines is [var local] ? new(view, local, text) : throw ApiException.Missing(missing);
         if (text.Split('/', 2) is [var node, var name])
             return new(view, view.Find(node) ?? throw ApiException.Missing(missing), name);
-        if (view.Of(view.Directory.Recall(text) ?? NodeOf(view.Manager.Store.Current, text)) is { } known)
+        if (view.Of(view.Clients.Recall(text) ?? NodeOf(view.Manager.Store.Current, text)) is { } known)
             return new(view, known, text);
         var results = await view.SearchAsync(
             engine => engine.FindAsync($"/containers/{Uri.EscapeDataString(text)}/json", ct), ct);
@@ -40,7 +40,7 @@ internal static class ContainerLocator
             results = results with { Found = named };
         results.RequireUnique("container", text);
         var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(missing);
-        view.Directory.Remember(container.Text("Id"), holder);
+        view.Clients.Remember(container.Text("Id"), holder);
         return new(view, holder, container.Text("Id"));
     }
 
@@ -50,7 +50,7 @@ internal static class ContainerLocator
         var missing = $"No such exec instance: {id}";
         if (!view.IsCluster)
             return view.Engines is [var local] ? local : throw ApiException.Missing(missing);
-        if (view.Of(view.Directory.Recall(id)) is { } known)
+        if (view.Of(view.Clients.Recall(id)) is { } known)
             return known;
         var results = await view.SearchAsync(
             engine => engine.FindAsync($"/exec/{Uri.EscapeDataString(id)}/json", ct), ct);

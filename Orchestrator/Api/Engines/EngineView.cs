@@ -9,7 +9,7 @@ namespace Orchestrator.Api.Engines;
 /// <param name="Manager">null when the request addresses only this host</param>
 /// <param name="Engines">ordered by host name</param>
 internal sealed record EngineView(
-    EngineDirectory Directory, ManagerContext? Manager, ImmutableArray<NodeEngine> Engines)
+    EngineDirectory Clients, ManagerContext? Manager, ImmutableArray<NodeEngine> Engines)
 {
     /// <summary>The longest that an unreachable node delays a list, with a margin below the promised 2 s.</summary>
     public static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1.8);
@@ -18,7 +18,7 @@ internal sealed record EngineView(
     public bool IsCluster => Manager is not null;
 
     /// <summary>This host's engine.</summary>
-    public NodeEngine Local => Directory.Local ?? throw ApiException.NotImplemented(
+    public NodeEngine Local => Clients.Local ?? throw ApiException.NotImplemented(
         "this host has no Docker engine, which the request needs: use a host that runs tasks on Docker");
 
     public NodeEngine? Of(NodeId? node) => Engines.FirstOrDefault(engine => engine.Node?.Id == node);
@@ -49,7 +49,7 @@ internal sealed record EngineView(
         {
             try
             {
-                if (engine.Node is { IsDown: true } && engine != Directory.Local)
+                if (engine.Node is { IsDown: true } && engine != Clients.Local)
                     throw engine.Unreachable("its node is down");
                 await engine.PingAsync(patience, ct);
                 return (engine, Value: await call(engine), Error: "");

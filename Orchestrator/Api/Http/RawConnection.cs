@@ -82,7 +82,10 @@ internal sealed partial class RawConnection(ConnectionContext inner, ApiSocketKi
 
     public override void Abort(ConnectionAbortedException abortReason)
     {
-        if (!_isHijacked)
+        // An abort would discard unsent output. Kestrel must also not read the remaining input as another request.
+        if (_isHijacked)
+            inner.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
+        else
             inner.Abort(abortReason);
     }
 

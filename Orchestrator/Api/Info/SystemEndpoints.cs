@@ -66,5 +66,5 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
     /// <summary>A task's socket identifies itself as the engine, because tools choose features by its version.
     /// </summary>
     private NodeEngine? EngineOfTask(HttpContext http) =>
-        RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Directory.Local;
+        RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
 }

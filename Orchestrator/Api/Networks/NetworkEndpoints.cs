@@ -52,7 +52,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             return;
         }
         var network = PredefinedNetworks.Find(name, scope)
-            ?? (scope == PredefinedNetworks.SwarmScope ? null : await FindLocalAsync(name, http.RequestAborted))
+            ?? (scope is "" or PredefinedNetworks.LocalScope ? await FindLocalAsync(name, http.RequestAborted) : null)
             ?? OfCluster(http, name, scope);
         await Respond.JsonAsync(http, network, WireJson.Default.NetworkDto);
     }
@@ -82,7 +82,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var network = body;
         if (string.IsNullOrEmpty(body.Driver) && body.Scope != PredefinedNetworks.SwarmScope && !body.Ingress)
             // On one engine the default is a bridge. On a cluster, containers of all nodes must be able to join.
-            network = HostEngine(http) is null
+            network = HostEngine(http) is null && body.Scope != PredefinedNetworks.LocalScope
                 ? body with { Attachable = !body.ConfigOnly }
                 : body with { Driver = "bridge" };
         if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network) && !IsInCluster(network.Name ?? ""))

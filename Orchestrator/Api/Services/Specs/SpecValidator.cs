@@ -117,7 +117,6 @@ internal static class SpecValidator
                 + "be patterns, as in node.labels.zone==eu-*");
     }
 
-    /// <summary>What labels and environment entries carry, ours and classic Swarm's.</summary>
     /// <summary>The constraints and affinities that labels and environment entries carry.</summary>
     public static void ValidateExpressions(ServiceSpec spec) => Affinities(spec, []);
 
@@ -140,5 +139,5 @@ internal static class SpecValidator
     }
 
     private static bool IsSpreadKey(string key) =>
-        ExpressionParser.IsKey(key.Trim()) && NodeAttribute.FindPrefixed(key.Trim()) is not null;
+        ExpressionParser.IsKey(key.Trim()) && NodeAttribute.Find(key.Trim()) is not null;
 }

@@ -2,6 +2,7 @@ using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Scheduling.Explaining;
+using Orchestrator.Scheduling.Expressions;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Services.Specs;
@@ -29,6 +30,10 @@ internal static class SpecWarnings
             .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
             .Select(mount => $"mount {mount.Target}: the engine will reject this mount, because the target is not an "
                 + "absolute path"));
+        warnings.AddRange((spec.Template.Placement?.Spread ?? [])
+            .Where(key => NodeAttribute.FindPrefixed(key.Trim()) is null)
+            .Select(key => $"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
+                + $"label of the node, write node.labels.{key}"));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;
     }
