@@ -8,10 +8,10 @@ namespace Orchestrator.Tests.Rules;
 public sealed class CommandIsolationTests
 {
     /// <summary>Only the context of a real process leads to these files. <c>SampleWeb</c> is not a CLI command.</summary>
-    private const string Adapters = "Browser|CredentialHelper|OutputFile|SampleWeb|SecretFile|SecretPrompt";
+    private const string Adapters = "Browser|CredentialHelper|LocalDocker|OutputFile|SampleWeb|SecretFile|SecretPrompt";
 
     [TestCase(
-        $@"(Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|{Adapters})\.\w+"
+        $@"(Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
         + @"|Path\.(Exists|GetTemp\w+)|(Directory|Drive|File|ProcessStart)Info|FileStream|FileSystemWatcher|(Dll|Library)Import|WithHostPaths",
         $"CliContext|{Adapters}", TestName = "Only_adapters_use_files_environment_and_processes")]
     [TestCase("Socket|(Tcp|Udp|Http|Registry)Client|ClientWebSocket|HttpClientHandler|SocketsHttpHandler", "ApiConnection|SampleWeb",

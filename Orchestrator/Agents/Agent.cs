@@ -44,7 +44,8 @@ public sealed partial class Agent : IDisposable
         _log = context.Loggers.CreateLogger<Agent>();
         var outbox = new StatusOutbox(context.Clock);
         _directory = new ContainerDirectory(context.Runtime, context.Clock);
-        _monitor = new EngineMonitor(context, new EngineEvents
+        var storage = new NodeStorage(context);
+        _monitor = new EngineMonitor(context, storage, new EngineEvents
         {
             Changed = () => _sessions!.Wake(), Recovered = Recover, Unavailable = outage => _worker!.Apply(outage),
         });
@@ -57,7 +58,8 @@ public sealed partial class Agent : IDisposable
         });
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
-        _images = new ImageAgent(context);
+        _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
+        storage.Images?.Changed = _monitor.TakeImages;
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
         _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
@@ -152,6 +154,7 @@ public sealed partial class Agent : IDisposable
     {
         _worker.Dispose();
         _calls.Dispose();
+        _images.Dispose();
         _directory.Dispose();
         _sessions.Dispose();
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 using Orchestrator.Security;
 
 namespace Orchestrator.Agents;
@@ -24,6 +25,12 @@ public sealed record AgentOptions
 
     /// <summary>Beside those that the runtime knows of.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
+
+    /// <summary>With less free disk space, the node takes no new tasks.</summary>
+    public FreeSpaceThreshold MinFreeDisk { get; init; }
+
+    /// <summary>With less free disk space, unneeded images are removed.</summary>
+    public FreeSpaceThreshold ImageGcFreeDisk { get; init; }
 
     public string DaemonVersion { get; init; } = "";
 

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents.Images;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Serialization;
@@ -8,12 +10,15 @@ using Orchestrator.Serialization;
 namespace Orchestrator.Agents;
 
 /// <summary>Asks the runtime to describe itself: an engine that is stopped, hangs or restarts marks the node.</summary>
-internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents events)
+internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage storage, EngineEvents events)
 {
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(10);
 
     /// <summary>How often a runtime that does not answer is asked again.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>A disk that is short of space may fill up or recover soon.</summary>
+    private static readonly TimeSpan ShortDiskInterval = TimeSpan.FromSeconds(5);
 
     private readonly ILogger _log = agent.Loggers.CreateLogger<EngineMonitor>();
     private readonly Signal _suspected = new(agent.Clock);
@@ -37,6 +42,9 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     /// <summary>What the node says of its networks is another thing now.</summary>
     public void TakeNetworking() => TryReplace();
 
+    /// <summary>The node's pushed images have changed.</summary>
+    public void TakeImages() => TryReplace();
+
     /// <summary>The results go out with the next inventory, which no longer lists the removed volumes.</summary>
     public void ReportRemovals(VolumeRemovalResult[] results)
     {
@@ -49,6 +57,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     {
         var before = Current;
         var after = await DescribeAsync(before, limit, ct);
+        MeasureDisks();
         var isFirst = !_hasAsked;
         _hasAsked = true;
         if (!TryReplace(after))
@@ -66,7 +75,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     {
         lock (_gate)
         {
-            var next = (told ?? _current) with { Networking = agent.Network.Description };
+            var next = storage.AddTo(told ?? _current) with { Networking = agent.Network.Description };
             if (Canonical.Same(_current, next))
                 return false;
             Volatile.Write(ref _current, next);
@@ -79,10 +88,22 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
     {
         while (true)
         {
-            var pause = Current.RuntimeError.Length > 0 ? RetryInterval : agent.Options.DescribeInterval;
+            var pause = Current.RuntimeError.Length > 0 ? RetryInterval
+                : storage.Disks.Current is { Pressure.Length: > 0 } or { Full.Length: > 0 } ? ShortDiskInterval
+                : agent.Options.DescribeInterval;
             await _suspected.WaitAsync(pause, ct);
             await AskAsync(AnswerLimit, ct);
         }
+    }
+
+    private void MeasureDisks()
+    {
+        var full = storage.Disks.Measure().Full;
+        var wasFull = Current.EngineLabels.ContainsKey(LabelNames.DiskFull);
+        if (full.Length > 0 && !wasFull)
+            LogDiskFull(full);
+        else if (full.Length == 0 && wasFull)
+            LogDiskRecovered();
     }
 
     private async Task<NodeDescription> DescribeAsync(NodeDescription before, TimeSpan limit, CancellationToken ct)
@@ -121,6 +142,12 @@ internal sealed partial class EngineMonitor(AgentContext agent, EngineEvents eve
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]
     private partial void LogLost(string error);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "the disk is full, so this node takes no new tasks: {Reason}")]
+    private partial void LogDiskFull(string reason);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "the disk has free space again")]
+    private partial void LogDiskRecovered();
 
     [LoggerMessage(Level = LogLevel.Information, Message = "the runtime is available, version {Version}")]
     private partial void LogAnswers(string version);

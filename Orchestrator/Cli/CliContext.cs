@@ -47,6 +47,14 @@ public sealed record CliContext
     internal Func<string, bool, OutputFile> CreateFile { get; private init; } = (path, _) =>
         throw new CliException(ExitCode.Failed, $"this command is not allowed to write files: {path}");
 
+    /// <summary>Creates an empty, seekable file that disappears when it is closed.</summary>
+    internal Func<Stream> CreateScratchFile { get; private init; } = () =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to write files or use the local Docker");
+
+    /// <inheritdoc cref="LocalDocker.RunAsync"/>
+    internal Func<IReadOnlyList<string>, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
+
     internal Func<string, bool> PathExists { get; private init; } = _ => false;
 
     internal Action<string> CreateFolder { get; private init; } = _ =>
@@ -116,6 +124,7 @@ public sealed record CliContext
         WriteSecretFile = SecretFile.Write,
         RunHelper = (name, action, input, ct) =>
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
+        RunDocker = LocalDocker.RunAsync,
         OpenInput = Console.OpenStandardInput,
         OpenOutput = Console.OpenStandardOutput,
         OpenErrorOutput = Console.OpenStandardError,
@@ -130,6 +139,7 @@ public sealed record CliContext
     {
         OpenFile = File.OpenRead,
         CreateFile = OutputFile.Create,
+        CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
         PathExists = Path.Exists,
         CreateFolder = path => Directory.CreateDirectory(path),
     };

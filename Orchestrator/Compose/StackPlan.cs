@@ -25,7 +25,15 @@ public sealed record StackPlan
 
 /// <param name="Key">its name in the file</param>
 /// <param name="Spec">names its secrets and configs; their ids are known when they are there</param>
-public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlace Place);
+public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlace Place)
+{
+    /// <summary>Null unless the image is to be built.</summary>
+    public PlannedBuild? Build { get; init; }
+}
+
+/// <param name="Image"><c>name:tag</c></param>
+/// <param name="Arguments">of <c>docker build</c></param>
+public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments);
 
 /// <param name="Request">null: others made it, and it must be there</param>
 public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place);

@@ -40,7 +40,7 @@ public static class StackPlanner
         root.Ignore("models", "run the model as a service instead");
         var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
         var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
-        var stack = new Stack(root, input.Name, reading, services);
+        var stack = new Stack(root, input.Name, reading, services) { Builds = input.Builds };
         root.Close();
         return new StackPlan
         {

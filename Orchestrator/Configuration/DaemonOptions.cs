@@ -2,6 +2,7 @@ using System.Net;
 using Orchestrator.Api;
 using Orchestrator.Consensus;
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 using Orchestrator.Registries;
 
 namespace Orchestrator.Configuration;
@@ -31,7 +32,7 @@ public sealed record DaemonOptions
         "data-dir", "socket", "hosts", "metrics-addr", "hook-addr", "ui-addr", "ui-url", "tls-cert", "tls-key",
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
         "generic-resources", "insecure-registries", "log-level", "log-format",
-        "raft-heartbeat", "raft-election", "raft-snapshot-entries",
+        "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
     ];
 
     public string DataDirectory { get; init; } = "/var/lib/swarmnet";
@@ -83,6 +84,12 @@ public sealed record DaemonOptions
     /// <summary>What this host has beside CPU and memory, and beside what a Docker engine says.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
+    /// <summary>With less free disk space, the node takes no new tasks.</summary>
+    public FreeSpaceThreshold MinFreeDisk { get; init; } = new(Percent: 5, Bytes: 1L << 30);
+
+    /// <summary>With less free disk space, unneeded images are removed.</summary>
+    public FreeSpaceThreshold ImageGcFreeDisk { get; init; } = new(Percent: 15, Bytes: 10L << 30);
+
     /// <summary>That a manager asks without TLS what a tag means; engines have a setting of their own.</summary>
     public InsecureRegistries InsecureRegistries { get; init; } = new();
 
@@ -130,6 +137,8 @@ public sealed record DaemonOptions
             Reserve = ResourceOptions.Sum(Many(sources, "reserve", ResourceOptions.Reserve)),
             GenericResources =
                 ResourceOptions.Checked(Many(sources, "generic-resources", ResourceOptions.Generic)),
+            MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
+            ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
             InsecureRegistries = new([.. Many(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
             LogLevel = Parse(sources, "log-level", text => new LogLevels(text).ToString()) ?? defaults.LogLevel,
             LogFormat = Parse(sources, "log-format", text => (LogFormat?)OptionValues.OneOf<LogFormat>(text))
@@ -168,6 +177,9 @@ public sealed record DaemonOptions
             throw new OptionException($"--raft-heartbeat, --raft-election: {exception.Message}");
         }
     }
+
+    private static FreeSpaceThreshold? Threshold(OptionSources sources, string name) =>
+        Parse(sources, name, text => (FreeSpaceThreshold?)FreeSpaceThreshold.Parse(text));
 
     private static string? One(OptionSources sources, string name) => Parse(sources, name, text => text);
 

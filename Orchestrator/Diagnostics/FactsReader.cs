@@ -7,6 +7,7 @@ using Orchestrator.Consensus.Log;
 using Orchestrator.Consensus.Transport;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Networking;
 using Orchestrator.Roles;
 using Orchestrator.Security;
@@ -81,7 +82,11 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
     {
         var facts = new EngineFacts { CgroupVersion = CgroupVersion(), OpenFiles = OpenFiles() };
         if (membership is not null)
-            return facts with { Runtime = membership.State.Runtime, Error = membership.Description.RuntimeError };
+            return facts with
+            {
+                Runtime = membership.State.Runtime, Error = membership.Description.RuntimeError,
+                DiskFull = membership.Description.EngineLabels.GetValueOrDefault(LabelNames.DiskFull, ""),
+            };
         try
         {
             return facts with { Runtime = await NodeSetup.ChooseRuntimeAsync(context, ct) };

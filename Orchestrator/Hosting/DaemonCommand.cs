@@ -51,6 +51,12 @@ internal static class DaemonCommand
                 "CPU and memory kept for the host and not offered to tasks: cpu=0.5,memory=512m (default none)"),
             ["generic-resources"] = SettingFlag(FlagSection.Resources, "--generic-resource", "resource",
                 "Generic resource that this node offers: ssd=3, gpu=NAME or tty=/dev/ttyS0; repeatable"),
+            ["min-free-disk"] = SettingFlag(FlagSection.Resources, "--min-free-disk", "size",
+                "Free disk space below which this node takes no new tasks: a size, a percentage, or 0 to disable\n"
+                    + "(default: the smaller of 5% and 1g)"),
+            ["image-gc-free-disk"] = SettingFlag(FlagSection.Resources, "--image-gc-free-disk", "size",
+                "Free disk space below which unneeded images are removed: a size, a percentage, or 0 to disable\n"
+                    + "(default: the smaller of 15% and 10g)"),
             ["insecure-registries"] = SettingFlag(FlagSection.General, "--insecure-registry", "registry",
                 "Registry at which a manager may resolve tags without TLS, HOST:PORT or a subnet; repeatable"),
             ["log-level"] = SettingFlag(FlagSection.Logging, "--log-level", "level",

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Images;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
@@ -49,7 +50,7 @@ internal sealed class LeaderLoops
     public Dispatcher Dispatcher { get; }
 
     /// <summary>Until the leadership is lost, or until cancelled.</summary>
-    public async Task RunAsync(CancellationToken ct)
+    public async Task RunAsync(NodeStreams streams, CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.CreateLogger<LeaderLoops>());
@@ -66,6 +67,8 @@ internal sealed class LeaderLoops
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);
+        loops.Start("images", new ImageLoop(
+            _store, _fenced, streams, _context.Time, _context.Logging.CreateLogger<ImageLoop>()).RunAsync);
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -109,11 +109,12 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     /// <param name="address"><c>ip:port</c> where the others reach this member</param>
     /// <exception cref="LogException">the log cannot be used</exception>
     public static ManagerReplica Start(
-        StateStore store, string address, ManagerOptions options, LiveIdentity identity, HostContext context)
+        StateStore store, string address, ManagerOptions options, LiveIdentity identity, HostContext context,
+        NodeStreams streams)
     {
         var role = new ManagerReplica(store, address, options, identity, context);
         role._logLoops.Start("log", role.Node.RunAsync);
-        role._leading.Start("leadership", role.LeadAsync);
+        role._leading.Start("leadership", ct => role.LeadAsync(streams, ct));
         role._leading.Start("entry", role.KeepEnteredAsync);
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.CreateLogger<KeyRotation>()).RunAsync);
         return role;
@@ -169,13 +170,13 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
-    private async Task LeadAsync(CancellationToken ct)
+    private async Task LeadAsync(NodeStreams streams, CancellationToken ct)
     {
         while (await Node.LeadAsync(ct) is { } leadership)
         {
             LogLeads(_logger, leadership.Term);
             _work = new LeaderLoops(leadership, Store, Node, _context);
-            await _work.RunAsync(ct);
+            await _work.RunAsync(streams, ct);
             _work = null;
             ct.ThrowIfCancellationRequested();
             LogLeadsNoMore(_logger, leadership.Term);

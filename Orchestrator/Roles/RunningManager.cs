@@ -93,7 +93,7 @@ internal sealed class RunningManager : IAsyncDisposable
             server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
         try
         {
-            side._role = ManagerReplica.Start(store, side.Address, options, identity, context);
+            side._role = ManagerReplica.Start(store, side.Address, options, identity, context, side.Streams);
             return side;
         }
         catch

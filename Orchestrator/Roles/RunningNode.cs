@@ -82,6 +82,8 @@ internal sealed class RunningNode : IAsyncDisposable
             EngineLabels = context.Options.EngineLabels,
             Reserved = context.Options.Reserve,
             GenericResources = context.Options.GenericResources,
+            MinFreeDisk = context.Options.MinFreeDisk,
+            ImageGcFreeDisk = context.Options.ImageGcFreeDisk,
             DaemonVersion = HostDescription.Version,
             Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],
             HeardManagers = [.. node.Manager?.Role.Others ?? [], .. node.State.Managers],

@@ -38,11 +38,12 @@ internal static partial class RuntimeFactory
     {
         var logger = context.Logging.CreateLogger($"Orchestrator.Runtime.{kind}");
         if (kind == Docker)
+        {
+            var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
+            var ledger = Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, "images.json");
             return new DockerRuntime(
-                new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time),
-                cluster,
-                context.Time,
-                logger);
+                client, cluster, context.Time, logger, new ImageStore(client, ledger, context.Time, logger));
+        }
         var options = new ProcessRuntimeOptions(context.Options.DataDirectory, cluster, Environment.ProcessPath!)
         {
             JoinNetworks = (task, pid, attachments, ct) => JoinAsync(network, task, pid, attachments, ct),

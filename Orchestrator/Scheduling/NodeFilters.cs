@@ -1,6 +1,8 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
+using Orchestrator.Model.Words;
+using Orchestrator.Registries;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 
@@ -80,6 +82,11 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.NotReady(candidate),
         },
+        new("disk", FilterScope.Fixed, HasDiskSpace, (_, n) => $"disk full on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeLabels,
+            Detail = (_, candidate) => RefusalDetails.DiskFull(candidate),
+        },
         new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
         {
             Wakes = WakeEvents.TaskEnds | WakeEvents.Capacity,
@@ -116,6 +123,11 @@ internal static class NodeFilters
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.PullPolicy(candidate),
+        },
+        new("pushed image", FilterScope.Fixed, RunsPushedImages, (_, n) => $"pushed images not supported on {Nodes(n)}")
+        {
+            Wakes = WakeEvents.NodeLabels,
+            Detail = (_, candidate) => RefusalDetails.PushedImages(candidate),
         },
         new("secrets and configs", FilterScope.Fixed, GivesFiles,
             (_, n) => $"secrets and configs not supported on {Nodes(n)}")
@@ -179,6 +191,13 @@ internal static class NodeFilters
     }
 
     private static bool IsReady(SpecialNodes group, Candidate candidate) => candidate.Node.TakesTasks;
+
+    private static bool HasDiskSpace(SpecialNodes group, Candidate candidate) =>
+        !candidate.Node.Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
+
+    private static bool RunsPushedImages(SpecialNodes group, Candidate candidate) =>
+        !PushedReference.IsPushed(group.Request.Spec.Template.Container.Image)
+        || candidate.Node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel);
 
     private static bool HasResources(SpecialNodes group, Candidate candidate) =>
         HasResources(group.Request, candidate.Usage, candidate.Capacity);

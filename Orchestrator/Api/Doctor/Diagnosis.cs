@@ -27,6 +27,7 @@ public static class Diagnosis
         .. Of(facts.Disk),
         .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],
         OfEngine(facts.Engine),
+        .. DiskDiagnosis.Of("this node", facts.Engine.DiskFull),
         .. OfKernel(facts),
         .. facts.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
     ];

@@ -48,6 +48,9 @@ public sealed record EngineFacts
     /// <summary>Why it cannot start tasks now; empty when it can.</summary>
     public string Error { get; init; } = "";
 
+    /// <summary>Why the node's disk counts as full; empty if it does not.</summary>
+    public string DiskFull { get; init; } = "";
+
     /// <summary>1 or 2; 0 when there are no control groups.</summary>
     public int CgroupVersion { get; init; }
 

@@ -21,11 +21,12 @@ internal sealed class ImageEndpoints(ApiContext context)
 
     /// <summary>
     /// Clients ask before they create or change a service, and write the digest behind the tag. Whatever is refused
-    /// here leaves the tag alone: each node asks for it then.
+    /// here leaves the tag alone: each node asks for it then. A pushed tag takes precedence over the registry's.
     /// </summary>
     private async Task FindAsync(HttpContext http)
     {
-        if (!context.RequireManager().Store.Current.Nodes.Values.Any(node => node.Description.RunsImages))
+        var state = context.RequireManager().Store.Current;
+        if (!state.Nodes.Values.Any(node => node.Description.RunsImages))
             throw ApiException.NotImplemented("the nodes of this cluster run plain processes, not images");
         var name = http.RouteText("name");
         if (!name.EndsWith(Suffix, StringComparison.Ordinal))
@@ -33,7 +34,7 @@ internal sealed class ImageEndpoints(ApiContext context)
         if (!ImageName.TryParse(name[..^Suffix.Length], out var image))
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
-        var found = await AskAsync(() =>
+        var found = ImageCatalog.Find(state, image) ?? await AskAsync(() =>
             context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto
         {

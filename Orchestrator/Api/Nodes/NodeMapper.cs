@@ -24,11 +24,19 @@ internal sealed class NodeMapper(TlsInfoDto trust, GroupStatus group)
         Status = new()
         {
             State = StateOf(node).Word(),
-            Message = Wire.OrNull(
-                node.Status.Message.Length > 0 ? node.Status.Message : node.Description.RuntimeError),
+            Message = Wire.OrNull(MessageOf(node)),
             Addr = Wire.OrNull(node.Status.Address),
         },
         ManagerStatus = group.MemberOf(node.Id) is { } member ? GroupMapper.Status(group, member) : null,
+    };
+
+    private static string MessageOf(Node node) => node switch
+    {
+        { Status.Message: { Length: > 0 } message } => message,
+        { Description.RuntimeError: { Length: > 0 } error } => error,
+        _ => node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason)
+            ? $"the disk is full, so the node takes no new tasks: {reason}"
+            : "",
     };
 
     /// <summary>
@@ -81,7 +89,7 @@ internal sealed class NodeMapper(TlsInfoDto trust, GroupStatus group)
 
     private static ImmutableSortedDictionary<string, string> EngineLabels(NodeDescription description)
     {
-        var labels = description.EngineLabels;
+        var labels = PushedImage.WithoutLabels(description.EngineLabels);
         if (description.Runtime.Length > 0)
             labels = labels.SetItem(LabelNames.Runtime, description.Runtime);
         if (description.RuntimeError.Length > 0)

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Images;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Registries;
@@ -70,8 +71,9 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private async Task<Resolved> ResolveAsync(
         Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
     {
+        var pushed = ImageCatalog.Find(manager.Store.Current, wanted);
         // Images that somebody brings to the nodes have no digest of a registry by which they are found.
-        var nodesHaveIt = ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
+        var nodesHaveIt = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (nodesHaveIt && !mayStayOpen)
             throw ApiException.Conflict($"the nodes do not query a registry for service {service.Spec.Name} (label "
                 + $"{ServiceOptions.Pull.Label}): specify a tag with ?tag=…");
@@ -80,7 +82,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         var header = RegistryCredentials.HeaderFor(wanted.Text, service.RegistryAuth);
         try
         {
-            var image = await registries.FindAsync(wanted, RegistryCredentials.Read(header), ct);
+            var image = pushed ?? await registries.FindAsync(wanted, RegistryCredentials.Read(header), ct);
             return new Resolved(wanted.PinnedTo(image.Digest))
             {
                 Platforms =

@@ -18,7 +18,6 @@ internal static class KeysWithoutEffect
         ("annotations", "use labels"),
         ("attach", "use swarmnet service logs to see the output of the tasks"),
         ("blkio_config", OnNodes),
-        ("build", "swarmnet does not build images. Build the image, push it to a registry and set image to its name"),
         ("cgroup", OwnSpace),
         ("cgroup_parent", OnNodes),
         ("cgroupns_mode", OwnSpace),

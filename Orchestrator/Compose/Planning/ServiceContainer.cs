@@ -12,12 +12,12 @@ internal static class ServiceContainer
     private const string AllCapabilities = "ALL";
     private const string Latest = "latest";
 
-    public static ContainerSpecDto Of(Section service, Stack stack)
+    public static ContainerSpecDto Of(string key, Section service, Stack stack)
     {
         var (added, dropped) = Capabilities(service);
         return new ContainerSpecDto
         {
-            Image = Image(service),
+            Image = Image(service, stack.Builds ? stack.Marks.NameOf(key).ToLowerInvariant() : null),
             Labels = stack.Marks.Label(Labels(service, stack.Reading)),
             // The API cannot tell an empty list from none; a single empty word clears the image's entrypoint.
             Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
@@ -46,12 +46,13 @@ internal static class ServiceContainer
         };
     }
 
-    private static string? Image(Section service)
+    /// <param name="builtName">for an image that is built and has no name; null if nothing is built</param>
+    private static string? Image(Section service, string? builtName)
     {
-        if (service.Text("image") is not { Length: > 0 } text)
+        if ((service.Text("image") ?? (service.Has("build") ? builtName : null)) is not { Length: > 0 } text)
         {
             service.Error("no image is specified: " + (service.Has("build")
-                ? "build the image, push it to a registry and set image to its name" : "add image: NAME:TAG"));
+                ? "use stack deploy --build, or set image to the name of the built image" : "add image: NAME:TAG"));
             return null;
         }
         // A program of the nodes, where they run those in place of containers.

@@ -10,7 +10,7 @@ internal static class ServicePlanner
     public static PlannedService Plan(string key, Section service, Stack stack)
     {
         StackMarks.CheckName(stack.Marks.NameOf(key), service);
-        var container = ServiceContainer.Of(service, stack);
+        var container = ServiceContainer.Of(key, service, stack);
         container.Secrets = References(stack.Secrets.Of(service), file =>
             new SecretReferenceDto { SecretName = file.Name, File = file.Target });
         container.Configs = References(stack.Configs.Of(service), file =>
@@ -21,9 +21,9 @@ internal static class ServicePlanner
         var spec = new ServiceSpecDto
         {
             Name = stack.Marks.NameOf(key),
-            Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(Pull(service)))
+            Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(Pull(service, stack.Builds)))
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
-                .SetItem(StackLabels.Image, service.Text("image") ?? ""),
+                .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
             TaskTemplate = new TaskSpecDto
             {
                 ContainerSpec = container,
@@ -38,21 +38,23 @@ internal static class ServicePlanner
             RollbackConfig = deployment.Update("rollback_config", "pause", "continue"),
             EndpointSpec = new EndpointSpecDto { Mode = deployment.EndpointMode, Ports = connections.Ports },
         };
+        var build = ServiceBuild.Of(service, container.Image, stack);
         KeysWithoutEffect.Warn(service);
         deployment.Close();
         service.Close();
-        return new PlannedService(key, spec, service.Place);
+        return new PlannedService(key, spec, service.Place) { Build = build };
     }
 
     private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>
         files.IsEmpty ? null : [.. files.Select(describe)];
 
     /// <summary>When nodes ask the registry: what the policies of single hosts mean here.</summary>
-    private static IEnumerable<KeyValuePair<string, string>> Pull(Section service)
+    private static IEnumerable<KeyValuePair<string, string>> Pull(Section service, bool builds)
     {
         switch (service.Text("pull_policy"))
         {
             case null:
+            case "build" when builds:
                 return [];
             case "always":
                 return [KeyValuePair.Create(ServiceOptions.Pull.Label, "always")];

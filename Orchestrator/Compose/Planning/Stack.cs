@@ -30,6 +30,12 @@ internal sealed class Stack
 
     public StackContents Configs { get; }
 
+    /// <inheritdoc cref="ComposeInput.Builds"/>
+    public bool Builds { get; init; }
+
+    /// <summary>By image name: services may share a build.</summary>
+    public Dictionary<string, PlannedBuild> BuiltImages { get; } = new(StringComparer.Ordinal);
+
     /// <inheritdoc cref="StackPlan.LocalFolders"/>
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
 }

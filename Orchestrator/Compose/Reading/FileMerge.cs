@@ -15,6 +15,9 @@ internal static class FileMerge
     private static readonly FrozenDictionary<string, Func<YamlValue, YamlValue, string, YamlValue>> Rules =
         new Dictionary<string, Func<YamlValue, YamlValue, string, YamlValue>>
         {
+            ["services.*.build"] = Build,
+            ["services.*.build.args"] = Pairs,
+            ["services.*.build.labels"] = Pairs,
             ["services.*.command"] = Replace,
             ["services.*.entrypoint"] = Replace,
             ["services.*.healthcheck.test"] = Replace,
@@ -73,6 +76,11 @@ internal static class FileMerge
     };
 
     private static YamlValue Replace(YamlValue below, YamlValue above, string path) => above;
+
+    private static YamlValue Build(YamlValue below, YamlValue above, string path) =>
+        ShortForms.Build(below) is YamlMap first && ShortForms.Build(above) is YamlMap second
+            ? Merge(first, second, path)
+            : above;
 
     /// <summary>Options of one driver mean nothing to another.</summary>
     private static YamlValue Logging(YamlValue below, YamlValue above, string path) =>

@@ -1,3 +1,5 @@
+using Orchestrator.Compose.Planning;
+
 namespace Orchestrator.Compose.Reading;
 
 /// <summary>
@@ -26,6 +28,8 @@ internal sealed class FullPaths(string folder)
     private YamlValue Write(YamlValue value, string path) => value switch
     {
         YamlText text when path == Mounts => Mount(text),
+        YamlText text when path is "services.*.build" or "services.*.build.context" =>
+            ServiceBuild.IsRemote(text.Text) ? text : text with { Text = Full(text.Text, text) },
         YamlText text when Paths.Contains(path) => text with { Text = Full(text.Text, text) },
         YamlList list => new YamlList([.. list.Items.Select(item => Write(item, path))], list.Place)
         {

@@ -16,6 +16,10 @@ internal static class ShortForms
     public static YamlMap? Names(YamlValue value) =>
         ToMap(value, text => new YamlEntry(text.Text, text.Place, YamlText.Null(text.Place)));
 
+    /// <summary>A <c>build</c> that is a string names only the context.</summary>
+    public static YamlValue Build(YamlValue value) =>
+        value is YamlText ? new YamlMap([new YamlEntry("context", value.Place, value)], value.Place) : value;
+
     /// <summary>One value as a list of it.</summary>
     public static YamlList List(YamlValue value) => value switch
     {

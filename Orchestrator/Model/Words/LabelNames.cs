@@ -18,6 +18,8 @@ public static class LabelNames
     public const string Slots = "swarmnet.slots";
 
     // In answers of the API only: among the engine's labels of a node, and the labels of a task.
+    public const string DiskFull = "swarmnet.disk-full";
+    public const string DiskPressure = "swarmnet.disk-pressure";
     public const string NetworkError = "swarmnet.network-error";
     public const string Runtime = "swarmnet.runtime";
     public const string RuntimeError = "swarmnet.runtime-error";
@@ -62,6 +64,6 @@ public static class LabelNames
     public static ImmutableArray<string> Generated { get; } =
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
-        ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption,
+        ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, DiskFull, DiskPressure,
     ];
 }

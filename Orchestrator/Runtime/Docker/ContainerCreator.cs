@@ -2,13 +2,15 @@ using System.Net;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Registries;
 
 namespace Orchestrator.Runtime.Docker;
 
 /// <summary>
 /// Makes a task's container, or finds the one that was made before. One call when the image is there.
 /// </summary>
-internal sealed partial class ContainerCreator(EngineClient client, ClusterId cluster, TimeProvider time, ILogger log)
+internal sealed partial class ContainerCreator(
+    EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images)
 {
     /// <summary>What an engine adds to the name of a plugin that was given without a tag.</summary>
     private const string PluginTag = ":latest";
@@ -16,7 +18,7 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
     /// <summary>A busy disk or a volume plugin may take its time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(50);
 
-    private readonly ImageSupply _images = new(client, time);
+    private readonly ImageSupply _images = new(client, time, images);
     private readonly SharedContainers _sources = new(client, cluster);
     private readonly NetworkJoins _joins = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
@@ -27,6 +29,8 @@ internal sealed partial class ContainerCreator(EngineClient client, ClusterId cl
     {
         var api = await client.NegotiateAsync(ct);
         var body = ContainerMapper.Map(task, api);
+        if (PushedReference.IsPushed(task.Container.Image))
+            body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         if (!task.Shared.IsEmpty)
         {

@@ -13,8 +13,10 @@ namespace Orchestrator.Runtime.Docker;
 /// A container without this cluster's label does not exist for it, whatever id a caller names.
 /// </summary>
 /// <param name="client">disposed with the runtime</param>
-public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimeProvider time, ILogger log)
-    : IContainerRuntime, IEngineRuntime, IVolumeRuntime
+/// <param name="images">null: images are neither tracked nor pushed</param>
+public sealed class DockerRuntime(
+    EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images = null)
+    : IContainerRuntime, IEngineRuntime, IVolumeRuntime, IImageRuntime
 {
     internal const string KindName = "docker";
 
@@ -34,7 +36,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     /// <summary>Beyond a quick call: starting and removing run hooks, and wait for disks and cgroups.</summary>
     private static readonly TimeSpan ChangePatience = TimeSpan.FromSeconds(50);
 
-    private readonly ContainerCreator _creator = new(client, cluster, time, log);
+    private readonly ContainerCreator _creator = new(client, cluster, time, log, images);
     private readonly NetworkJoins _joins = new(client);
     private readonly EventWatcher _events = new(client, cluster, time, log);
     private readonly ContainerLogReader _logs = new(client);
@@ -53,6 +55,8 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
     public string Kind => KindName;
 
     public EngineClient Client => client;
+
+    public IImageStore? Images => images;
 
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
@@ -247,8 +251,7 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
         _imagesRead = time.GetTimestamp();
         try
         {
-            _images = ImageReader.Read(await client.AskAsync(
-                (docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesPatience, ct));
+            _images = ImageReader.Read(await (images?.ReconcileAsync(ListImagesAsync, ct) ?? ListImagesAsync(ct)));
         }
         catch (RuntimeException)
         {
@@ -257,11 +260,15 @@ public sealed class DockerRuntime(EngineClient client, ClusterId cluster, TimePr
         return _images;
     }
 
+    private Task<IList<Engine.ImagesListResponse>> ListImagesAsync(CancellationToken ct) =>
+        client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesPatience, ct);
+
     private async Task<Engine.SystemInfoResponse> InfoAsync(CancellationToken ct)
     {
         var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
         _hostMemory = info.MemTotal;
         _shutdown.NoteLiveRestore(info.LiveRestoreEnabled);
+        images?.NoteEngine(info);
         return info;
     }
 

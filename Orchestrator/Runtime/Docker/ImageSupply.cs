@@ -7,7 +7,7 @@ using Orchestrator.Registries;
 namespace Orchestrator.Runtime.Docker;
 
 /// <summary>Sees to it that the images of tasks are on the node, as new as their services want them.</summary>
-internal sealed class ImageSupply(EngineClient client, TimeProvider time)
+internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageStore? store = null)
 {
     /// <summary>For a registry's first word, while the node has an image that will do.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
@@ -46,6 +46,11 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time)
     /// <exception cref="RuntimeException">Rejected: it cannot be had, or is not to be pulled</exception>
     public async Task FetchAsync(RuntimeTask task, CancellationToken ct)
     {
+        if (store is not null && PushedReference.IsPushed(task.Container.Image))
+        {
+            await store.RequirePushedAsync(task.Container.Image, ct);
+            return;
+        }
         if (await HasAsync(task.Container.Image, ct))
             return;
         if (task.Pull == PullPolicy.Never)
@@ -69,9 +74,10 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time)
         if (turn.Left is PullOutcome last && last.Began >= asked)
             return last.Refusal;
         var began = time.GetTimestamp();
-        var refusal = isThere
-            ? await TryPullAsync(task, ct)
-            : await _puller.PullAsync(task.Container.Image, task.RegistryAuth, () => { }, ct);
+        var pull = () => isThere
+            ? TryPullAsync(task, ct)
+            : _puller.PullAsync(task.Container.Image, task.RegistryAuth, () => { }, ct);
+        var refusal = await (store?.TrackPullAsync(task.Container.Image, pull, ct) ?? pull());
         turn.Left = new PullOutcome(began, refusal);
         return refusal;
     }

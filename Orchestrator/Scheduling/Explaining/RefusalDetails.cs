@@ -34,6 +34,14 @@ internal static class RefusalDetails
             "repair the runtime on the node; see swarmnet doctor");
     }
 
+    public static RefusalDetail DiskFull(Candidate candidate) => new(
+        $"the node's disk is full: {candidate.Node.Description.EngineLabels[LabelNames.DiskFull]}",
+        $"free disk space on the node, for example with swarmnet image prune --node {NameOf(candidate.Node)}");
+
+    public static RefusalDetail PushedImages(Candidate candidate) => candidate.Node.Description.RunsImages
+        ? Version(candidate, "pushed images")
+        : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
+
     public static RefusalDetail Resources(SpecialNodes group, Candidate candidate) =>
         ResourceShortage.Of(group.Request, candidate);
 

@@ -48,7 +48,8 @@ internal static class NodeListCommand
         new ListView<Row>(Columns(marked), Shown).Write(run.Out, rows, format);
         run.Out.Flush();
         if (plain)
-            foreach (var node in nodes.Where(node => node.Status is { State: "unknown", Message.Length: > 0 }))
+            foreach (var node in nodes.Where(node =>
+                node.Status is { State: "unknown" or "ready", Message.Length: > 0 }))
                 run.Error.WriteLine($"{node.Description.Hostname}: {node.Status.Message}");
         if (plain && own.Quorum is { } quorum)
             run.Error.WriteLine(QuorumLine.Of(quorum));

@@ -28,7 +28,7 @@ internal static class ImageChoice
         var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
         var asks = when switch
         {
-            null => isNamed && !ImageFlags.NodesHaveIt(spec),
+            null => isNamed && await CanResolveAsync(run, spec, ct),
             ImageFlags.Always => true,
             ImageFlags.Changed => isOther,
             _ => false,
@@ -36,6 +36,24 @@ internal static class ImageChoice
         if (asks)
             await PinAsync(run, spec, isNamed, auth, isOther ? null : before, ct);
         return auth;
+    }
+
+    /// <summary>A pull policy that avoids registries leaves a tag unresolved, unless the tag was pushed.</summary>
+    internal static async Task<bool> CanResolveAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        if (!ImageFlags.NodesHaveIt(spec))
+            return true;
+        if (!ImageName.TryParse(spec.Container().Image, out var name) || name.Digest.Length > 0)
+            return false;
+        try
+        {
+            var tag = PushedReference.TagOf(name);
+            return (await run.Api.ListPushedImagesAsync(ct)).Any(image => image.Name == tag && image.TaggedAt != null);
+        }
+        catch (CliException e) when (e.Status is 404 or 501)
+        {
+            return false; // an older daemon
+        }
     }
 
     /// <param name="isNamed">false: the tag of the image that it has is asked for anew</param>

@@ -23,9 +23,9 @@ internal static class ComposeFiles
         Profiles, "Enable the services of a Compose profile; '*' enables all profiles", "profile");
 
     /// <summary>Warnings are told, and all errors together thrown.</summary>
-    public static StackPlan Plan(Invocation run, string stack)
+    public static StackPlan Plan(Invocation run, string stack, bool builds = false)
     {
-        var plan = Read(run, () => StackPlanner.Plan(InputOf(run, stack, run.List(Profiles))));
+        var plan = Read(run, () => StackPlanner.Plan(InputOf(run, stack, run.List(Profiles)) with { Builds = builds }));
         Tell(run, plan.Warnings);
         return plan;
     }

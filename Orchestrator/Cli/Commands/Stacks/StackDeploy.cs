@@ -14,7 +14,7 @@ internal static class StackDeploy
         Examples =
         [
             "swarmnet stack deploy shop", "swarmnet stack deploy -c compose.yml -c production.yml --prune shop",
-            "swarmnet stack deploy --dry-run shop",
+            "swarmnet stack deploy --dry-run shop", "swarmnet stack deploy --build shop",
         ],
         Usage = "STACK",
         MinArguments = 1,
@@ -24,13 +24,14 @@ internal static class StackDeploy
         [
             ComposeFiles.FileFlag, ComposeFiles.ProfileFlag, PruneFlag, .. StackImages.Flags(),
             .. ConvergenceOptions.Flags(),
+            Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
             Flag.Switch(OnlyTell, "Show the changes without applying them; exit code 7 if there are changes"),
         ],
     };
 
     public static CliCommand BuildDiff() => new(
         "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.",
-        async (run, ct) => Tell(run, await PreviewAsync(run, ct)))
+        async (run, ct) => Tell(run, await PreviewAsync(run, builds: false, ct)))
     {
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
         Usage = "STACK",
@@ -43,8 +44,13 @@ internal static class StackDeploy
     private static System.CommandLine.Option PruneFlag => Flag.Switch(
         Prune, "Remove services of the stack that are not in the Compose files");
 
-    private static Task<StackSteps> PreviewAsync(Invocation run, CancellationToken ct) => StackPreview.MakeAsync(
-        run, ComposeFiles.Plan(run, StackNames.Check(run.Arguments[0])), run.IsOn(Prune), ct);
+    private static async Task<StackSteps> PreviewAsync(Invocation run, bool builds, CancellationToken ct)
+    {
+        var plan = ComposeFiles.Plan(run, StackNames.Check(run.Arguments[0]), builds);
+        if (builds)
+            await StackBuild.RunAsync(run, plan, ct);
+        return await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
+    }
 
     private static int Tell(Invocation run, StackSteps steps)
     {
@@ -55,7 +61,10 @@ internal static class StackDeploy
     private static async Task<int> DeployAsync(Invocation run, CancellationToken ct)
     {
         var timeout = ConvergenceOptions.Timeout(run);
-        var steps = await PreviewAsync(run, ct);
+        var builds = run.IsOn(StackBuild.FlagName);
+        if (builds && run.IsOn(OnlyTell))
+            throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {OnlyTell}");
+        var steps = await PreviewAsync(run, builds, ct);
         if (run.IsOn(OnlyTell))
             return Tell(run, steps);
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))

@@ -17,7 +17,9 @@ internal static class StackImages
     ];
 
     /// <summary>Writes it into the wanted specification.</summary>
-    public static async Task<ServiceStep> ChooseAsync(Invocation run, ServiceStep step, CancellationToken ct)
+    /// <param name="isBuilt">the image was just built and pushed, so its tag is always resolved</param>
+    public static async Task<ServiceStep> ChooseAsync(
+        Invocation run, ServiceStep step, bool isBuilt, CancellationToken ct)
     {
         var spec = step.Wanted;
         var image = spec.Container().Image;
@@ -32,9 +34,11 @@ internal static class StackImages
         if (isKept && before?.Placement?.Platforms is { Count: > 0 } platforms)
             spec.Placement().Platforms = platforms;
         var when = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
+        if (isBuilt)
+            when = ImageFlags.Always;
         if (isKept && when is ImageFlags.Changed or ImageFlags.Never)
             spec.Container().Image = before!.ContainerSpec!.Image;
-        else if (when != ImageFlags.Never && !ImageFlags.NodesHaveIt(spec))
+        else if (when != ImageFlags.Never && await ImageChoice.CanResolveAsync(run, spec, ct))
             await ImageChoice.PinAsync(
                 run, spec, isNamed: !isKept, auth, isKept ? before!.ContainerSpec!.Image : null, ct);
         if (asked is not null)

@@ -28,7 +28,9 @@ internal static class StackPreview
         foreach (var (planned, step) in plan.Services.Zip(steps.Services))
             try
             {
-                services.Add(await AskAsync(run, await StackImages.ChooseAsync(run, step, ct), steps, ct));
+                var isBuilt = plan.Services.Any(other =>
+                    other.Build is { } build && build.Image == step.Wanted.TaskTemplate?.ContainerSpec?.Image);
+                services.Add(await AskAsync(run, await StackImages.ChooseAsync(run, step, isBuilt, ct), steps, ct));
             }
             catch (CliException e) when (e.ExitCode is ExitCode.Failed or ExitCode.NotFound or ExitCode.Conflict)
             {

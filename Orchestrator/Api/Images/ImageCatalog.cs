@@ -1,0 +1,110 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Registries;
+using Orchestrator.Scheduling;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Images;
+
+internal sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
+{
+    public string Tag => PushedReference.TagOf(Name);
+
+    public ImagePlatform Platform => new(Image.Platform.Architecture, Image.Platform.Os, "");
+}
+
+/// <summary>Which pushed images the cluster has and needs, according to the nodes' descriptions. Pure.</summary>
+internal static class ImageCatalog
+{
+    public static IEnumerable<ImageCopy> Copies(StateSnapshot state) =>
+        state.Nodes.Values.Where(node => !node.Status.HasLeft).SelectMany(CopiesOn);
+
+    public static IEnumerable<ImageCopy> CopiesOn(Node node)
+    {
+        foreach (var image in PushedImage.On(node.Description))
+            if (PushedReference.TryParse(image.Reference, out var name))
+                yield return new ImageCopy(node, image, name);
+    }
+
+    /// <summary>The copies of one version, whatever tag they were pushed with.</summary>
+    public static IEnumerable<ImageCopy> Of(this IEnumerable<ImageCopy> copies, string image)
+    {
+        var name = PushedReference.InEngine(image);
+        return copies.Where(copy => image.EndsWith(copy.Name.Digest, StringComparison.Ordinal)
+            && PushedReference.InEngine(copy.Image.Reference) == name);
+    }
+
+    /// <summary>The version with the name's digest, or else the latest push of its tag.</summary>
+    public static ImageCopy? Resolve(StateSnapshot state, ImageName name)
+    {
+        if (name.Digest.Length > 0)
+            return Copies(state).Of(name.Text).FirstOrDefault();
+        var prefix = PushedReference.TagOf(name) + "@";
+        return Latest(Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
+    }
+
+    /// <summary>Describes a pushed image as a registry would; null if the name was not pushed.</summary>
+    public static RegistryImage? Find(StateSnapshot state, ImageName name) => Resolve(state, name) is { } copy
+        ? new RegistryImage("application/vnd.oci.image.config.v1+json", copy.Name.Digest, copy.Image.Size)
+        {
+            Platforms = [copy.Platform],
+        }
+        : null;
+
+    /// <summary>A node that was down during a push still reports the earlier version under the tag.</summary>
+    public static ImageCopy? Latest(IEnumerable<ImageCopy> ofOneTag) =>
+        ofOneTag.Where(copy => copy.Image.TaggedAt > 0).MaxBy(copy => copy.Image.TaggedAt);
+
+    /// <summary>Every task has a kept revision, so these include the images of all tasks.</summary>
+    public static ImmutableArray<string> Needed(StateSnapshot state) =>
+    [
+        .. state.Revisions.Values.Select(revision => revision.Spec)
+            .Concat(state.Services.Values.Select(service => service.Spec))
+            .Select(spec => spec.Template.Container.Image).Distinct(),
+    ];
+
+    /// <summary>The pushed images that tasks wait for.</summary>
+    public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
+        state.Revisions.Values.Where(revision => PushedReference.IsPushed(revision.Spec.Template.Container.Image))
+            .Select(revision => revision.ServiceId).Distinct()
+            .SelectMany(service => state.TasksOf(service).Values)
+            .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
+                && task.Desired <= TaskState.Complete && task.NodeId is not null)
+            .Select(task => (Node: task.NodeId!.Value, state.SpecOf(task).Template.Container.Image)).Distinct()
+            .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
+                && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
+
+    public static bool NeedsCollection(Node node)
+    {
+        var labels = node.Description.EngineLabels;
+        return node.IsReady && SkipReason(node) is null && (labels.ContainsKey(LabelNames.DiskPressure)
+            || (labels.Count > PushedImage.CollectAbove && CopiesOn(node).Count() > PushedImage.CollectAbove));
+    }
+
+    /// <returns>null if the node can serve image requests</returns>
+    public static string? SkipReason(Node node) => node switch
+    {
+        { IsDown: true } => "the node is down",
+        { Description.Runtime.Length: 0 } => "the node has not connected yet",
+        { Description.RunsImages: false } => "the node runs tasks as processes",
+        _ when !node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel) =>
+            "the node runs an older version of swarmnet",
+        { Description.RuntimeError.Length: > 0 } => "the node's engine is unavailable",
+        _ => null,
+    };
+
+    /// <returns>null if the node can receive an image of that platform</returns>
+    public static string? SkipReason(Node node, ImagePlatform image)
+    {
+        var (wanted, actual) = (new Platform { Os = image.Os, Architecture = image.Condition ?? "" },
+            node.Description.Platform);
+        if (SkipReason(node) is { } reason)
+            return reason;
+        if (!Platforms.MatchAny([wanted], actual))
+            return $"the image is for {image.Os}/{image.Architecture}, but the node is "
+                + $"{actual.Os}/{Platforms.Normalize(actual.Architecture)}";
+        return node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var full)
+            ? $"the node's disk is full: {full}"
+            : null;
+    }
+}

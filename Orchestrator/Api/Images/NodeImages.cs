@@ -1,0 +1,103 @@
+using Orchestrator.Model;
+using Orchestrator.Serialization;
+
+namespace Orchestrator.Api.Images;
+
+/// <summary>A manager's image requests to nodes. A failure is returned as <see cref="ImageReply.Error"/>.</summary>
+internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromHours(1);
+
+    /// <summary>For operations that send nothing but the request.</summary>
+    public Task<ImageReply> RequestAsync(NodeId node, ImageStreamRequest request, CancellationToken ct) =>
+        CallAsync(node, request, RequestTimeout, ReadLastReplyAsync, ct);
+
+    public Task<ImageReply> PruneAsync(
+        NodeId node, ImageStreamRequest request, ImmutableArray<string> needed, CancellationToken ct) => CallAsync(
+        node, request, RequestTimeout,
+        async (stream, token) =>
+        {
+            await FrameStream.WriteFrameAsync(stream, new NeededImages { Images = needed }, token);
+            return await ReadLastReplyAsync(stream, token);
+        },
+        ct);
+
+    public Task<ImageReply> ImportAsync(NodeId node, string image, long taggedAt, Stream data, CancellationToken ct) =>
+        CallAsync(
+            node, new ImageStreamRequest { Operation = ImageOperation.Import, Image = image, TaggedAt = taggedAt },
+            TransferTimeout,
+            async (stream, token) =>
+            {
+                await data.CopyToAsync(stream, token);
+                return await ReadLastReplyAsync(stream, token);
+            },
+            ct);
+
+    /// <summary>Relays the layers that the target lacks. Workers do not listen, so they cannot connect directly.
+    /// </summary>
+    public async Task<ImageReply> CopyAsync(
+        ImageCopy source, NodeId target, string image, long taggedAt, CancellationToken ct)
+    {
+        var reply = await RelayAsync(omitsLayers: true);
+        return reply.NeedsAllLayers ? await RelayAsync(omitsLayers: false) : reply;
+
+        Task<ImageReply> RelayAsync(bool omitsLayers) => CallAsync(
+            source.Node.Id, new() { Operation = ImageOperation.Export, Image = source.Image.Reference },
+            TransferTimeout,
+            async (stream, token) =>
+            {
+                var export = await ReadReplyAsync(stream, token);
+                if (export.Error.Length > 0)
+                    return export;
+                var probe = omitsLayers
+                    ? await RequestAsync(
+                        target, new() { Operation = ImageOperation.Probe, Image = image, Layers = export.Layers },
+                        token)
+                    : new ImageReply();
+                if (probe.Error.Length > 0)
+                    return probe;
+                await FrameStream.WriteFrameAsync(stream, probe, token);
+                await stream.CompleteWritesAsync(token);
+                return await ImportAsync(target, image, taggedAt, stream, token);
+            },
+            ct);
+    }
+
+    private async Task<ImageReply> CallAsync(
+        NodeId node, ImageStreamRequest request, TimeSpan limit,
+        Func<NodeStream, CancellationToken, Task<ImageReply>> exchange, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            await using var stream = await streams.OpenAsync(node, request, either.Token);
+            return await exchange(stream, either.Token);
+        }
+        catch (NodeStreamException e)
+        {
+            return new ImageReply { Error = e.Message.Replace("its node", "the node", StringComparison.Ordinal) };
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            return new ImageReply { Error = $"the connection failed: {e.Message}" };
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return new ImageReply { Error = $"the node did not finish within {limit.TotalMinutes:0} minutes" };
+        }
+    }
+
+    private static async Task<ImageReply> ReadReplyAsync(NodeStream stream, CancellationToken ct) =>
+        await FrameStream.ReadFrameAsync<ImageReply>(stream, ImageReply.MaxBytes, ct)
+        ?? throw new IOException("the node did not reply");
+
+    private static async Task<ImageReply> ReadLastReplyAsync(NodeStream stream, CancellationToken ct)
+    {
+        await stream.CompleteWritesAsync(ct);
+        var reply = await ReadReplyAsync(stream, ct);
+        await stream.CopyToAsync(Stream.Null, ct); // a stream that has ended leaves its connection reusable
+        return reply;
+    }
+}

@@ -1,0 +1,121 @@
+using System.IO.Pipelines;
+using System.Net;
+using Docker.DotNet.Models;
+using Orchestrator.Registries;
+
+namespace Orchestrator.Runtime.Docker;
+
+/// <summary>The engine's calls for stored images.</summary>
+internal sealed class ImageCalls(EngineClient client, TimeProvider time)
+{
+    /// <summary>Listing and removing images wait for the disk.</summary>
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>A transfer without progress for this long is abandoned.</summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
+
+    /// <returns>null if there is no such image</returns>
+    public async Task<ImageInspectResponse?> FindAsync(string name, CancellationToken ct)
+    {
+        try
+        {
+            return await client.AskAsync((docker, token) => docker.Images.InspectImageAsync(name, token), ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    public Task<IList<ImagesListResponse>> ListAsync(CancellationToken ct) =>
+        client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), DiskTimeout, ct);
+
+    /// <summary>The IDs of the images of all containers, including stopped ones and the host's own.</summary>
+    public async Task<HashSet<string>> ListUsedAsync(CancellationToken ct)
+    {
+        var containers = await client.AskAsync(
+            (docker, token) => docker.Containers.ListContainersAsync(new() { All = true }, token), DiskTimeout, ct);
+        return [.. containers.Select(container => container.ImageID)];
+    }
+
+    public Task TagAsync(string id, string tag, CancellationToken ct)
+    {
+        var colon = tag.LastIndexOf(':');
+        var target = new ImageTagParameters { RepositoryName = tag[..colon], Tag = tag[(colon + 1)..] };
+        return client.AskAsync((docker, token) => docker.Images.TagImageAsync(id, target, token), ct);
+    }
+
+    /// <summary>Removes a name, and the image with its last name. Untagged parents, the build cache, stay.</summary>
+    public async Task RemoveAsync(string name, CancellationToken ct)
+    {
+        try
+        {
+            await client.AskAsync(
+                (docker, token) => docker.Images.DeleteImageAsync(name, new() { NoPrune = true }, token),
+                DiskTimeout, ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            // Already removed.
+        }
+    }
+
+    public Task SaveAsync(string name, Stream target, CancellationToken ct) => client.AskAsync(
+        async (docker, token) =>
+        {
+            await using var archive = await docker.Images.SaveImageAsync(name, token);
+            await archive.CopyToAsync(target, token);
+        },
+        Timeout.InfiniteTimeSpan, ct);
+
+    /// <summary>The engine verifies each layer against the configuration.</summary>
+    /// <returns>why the engine refused the image; empty if it did not</returns>
+    /// <exception cref="IOException">the input ended early or stalled</exception>
+    public async Task<string> LoadAsync(ImageTransfer transfer, Stream input, string tag, CancellationToken ct)
+    {
+        var (pipe, refusal) = (new Pipe(), "");
+        using var stall = new CancellationTokenSource(StallTimeout, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        // The containerd image store reports a layer that it cannot unpack as ordinary output.
+        var output = new Listener<JSONMessage>(message => refusal = message.Error?.Message
+            ?? (message.Stream?.StartsWith("Error", StringComparison.Ordinal) == true ? message.Stream : refusal));
+        var writing = WriteAsync();
+        try
+        {
+            await client.AskAsync(
+                (docker, token) =>
+                    docker.Images.LoadImageAsync(new() { Quiet = true }, pipe.Reader.AsStream(), output, token),
+                Timeout.InfiniteTimeSpan, ct);
+            return refusal.Trim();
+        }
+        catch (RuntimeException e) when (e.Status() is not null)
+        {
+            return e.Message;
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await writing; // a failure of the input is the cause of the engine's
+        }
+
+        async Task WriteAsync()
+        {
+            try
+            {
+                await transfer.WriteArchiveAsync(
+                    input, pipe.Writer.AsStream(leaveOpen: true), tag, () => stall.CancelAfter(StallTimeout),
+                    ended.Token);
+            }
+            catch (OperationCanceledException)
+            {
+                if (stall.IsCancellationRequested)
+                    throw new IOException($"no progress for {StallTimeout.TotalMinutes:0} minutes");
+            }
+            finally
+            {
+                // After a failure the archive lacks its manifest, and the engine discards it.
+                await pipe.Writer.CompleteAsync();
+            }
+        }
+    }
+}
