@@ -3,6 +3,7 @@ using Orchestrator.Api.Images;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Registries;
+using Orchestrator.Security;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Api;
@@ -88,7 +89,22 @@ public sealed class PushedImageTests
         Assert.That(_plane.Running(service), Has.Length.EqualTo(2));
     }
 
-    private static PushedImage Copy(string reference, long taggedAt) => new(reference, taggedAt, 1, new Platform());
+    [Test]
+    public void A_node_cannot_claim_a_tag_that_no_manager_gave_it()
+    {
+        _plane.AddCluster();
+        var withoutKey = Copy(Second, 30);
+        _plane.ChangeCluster(cluster => cluster with { CaKey = "secret" });
+        AddNode("a", Copy(First, 20));
+        AddNode("b", withoutKey);
+        AddNode("c", Copy(Second, 10) with { TaggedAt = 30 });
+        AddNode("d", Copy(First, 20) with { Reference = Second.Replace("app", "nginx", StringComparison.Ordinal) });
+        Assert.That(Resolve("app:1"), Is.EqualTo(First));
+        Assert.That(Resolve("nginx:1"), Is.Null);
+    }
+
+    private PushedImage Copy(string reference, long taggedAt) =>
+        new(reference, taggedAt, 1, new Platform()) { Signature = TagSignature.Sign(_plane.State.Cluster, reference, taggedAt) };
 
     private static ServiceSpec WithImage(ServiceSpec spec, string image) =>
         spec with { Template = spec.Template with { Container = spec.Template.Container with { Image = image } } };

@@ -63,6 +63,9 @@ public sealed class PushedImageLabTests
         var second = await _cluster.PushAsync(Gzip(Oci("app:1", _base, data, RandomLayer(2, 1_000_000), Layer("version", "second"))));
         second.Succeeded();
         Assert.That(second.Errors, Does.Contain("host2: sent 2 of 4 layers"));
+        var usesContainerd = (await _cluster.Lab.DockerAsync(3, "info")).Contains("io.containerd.snapshotter", StringComparison.Ordinal);
+        Assert.That(second.Errors, Does.Contain($"host3: sent {(usesContainerd ? 4 : 2)} of 4 layers"));
+        await TestContext.Out.WriteLineAsync($"containerd image store on host3: {usesContainerd}");
         Assert.That(await _cluster.ReceivedBytesAsync(2) - before, Is.InRange(1_000_000, 5_000_000));
         await RunAsync("service", "update", "-d", "--image", "app:1", "web");
         await WaitVersionsAsync("second", "second", "second");
@@ -86,7 +89,8 @@ public sealed class PushedImageLabTests
     {
         var pushed = (await _cluster.PushAsync(Legacy("lost:1", _base), "--node", "host2")).Succeeded();
         await _cluster.Lab.DockerAsync(2, "rmi", "lost:1", PushedReference.InEngine(pushed));
-        await CreateAsync("--constraint", "node.hostname==host2", "lost:1");
+        // Docker's own client pins the pushed image too.
+        (await _cluster.Manager.DockerAsync("service", "create", "-d", "--name", "web", "--constraint", "node.hostname==host2", "lost:1")).Succeeded();
         await Eventually.Get(
             "a rejected task", () => RunAsync("service", "ps", "--no-trunc", "web"),
             tasks => tasks.Contains("no other node has it: push it again", StringComparison.Ordinal));
@@ -99,18 +103,21 @@ public sealed class PushedImageLabTests
         byte[][] layers = [_base, RandomLayer(3, 2_000_000)];
         var transfer = ImageArchiveTests.Transfer(Legacy("half:1", layers), 0);
         var reference = "half:1@" + PushedReference.DigestOf(Config(layers));
+        var partial = ImageArchiveTests.Transfer(Legacy("half:1", layers), 1);
         var corrupt = transfer.ToArray();
         corrupt[^500_000] ^= 1;
         foreach (var host in new[] { 2, 3 })
         {
             await PostAsync(host, reference, transfer[..^500_000], transfer.Length);
             Assert.That(await PostAsync(host, reference, transfer[..^500_000]), Does.Contain("ended before the image was complete"));
+            Assert.That(await PostAsync(host, reference, partial), Does.Contain("\"NeedsAllLayers\":true"));
             Assert.That(await PostAsync(host, reference, corrupt), Does.Contain("the engine refused the image"));
             Assert.That(await PostAsync(host, "half:1@" + PushedReference.DigestOf([]), transfer), Does.Contain("is not the image"));
         }
         Assert.That(await OnEachHostAsync("images", "-a", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}"), Is.EquivalentTo(before));
         Assert.That(await RunAsync("image", "ls", "-q"), Is.Empty);
         (await _cluster.PushAsync(Legacy("half:1", layers))).Succeeded();
+        Assert.That(Lines((await _cluster.PushAsync(Legacy("renamed:1", layers))).Errors), Has.Length.EqualTo(3).And.All.Contain("sent 0 of 2"));
     }
 
     [Test]
@@ -174,6 +181,9 @@ public sealed class PushedImageLabTests
             Assert.That((await _cluster.RunAsync("node", "ls")).Errors, Does.Contain("host2: the disk is full"));
             Assert.That((await _cluster.RunAsync("doctor")).All, Does.Contain("the disk of node host2 is full"));
             Assert.That((await _cluster.Daemon(2).SwarmnetAsync("doctor")).All, Does.Contain("the disk of this node is full"));
+            Assert.That(
+                await PostAsync(2, "more:1@" + PushedReference.DigestOf(Config([_base])), ImageArchiveTests.Transfer(Legacy("more:1", _base), 0)),
+                Does.Contain("too little free disk space"));
             await RunAsync("service", "scale", "-d", "web=2");
             await Eventually.Get(
                 "a waiting task", () => RunAsync("service", "ps", "--no-trunc", "web"),

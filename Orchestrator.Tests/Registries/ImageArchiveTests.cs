@@ -130,7 +130,7 @@ public sealed class ImageArchiveTests
     private static async Task ConvertAsync(byte[] transfer, Stream output)
     {
         using var input = new MemoryStream(transfer);
-        await (await ImageTransfer.BeginAsync(input, default)).WriteArchiveAsync(input, output, "app:v", () => { }, default);
+        await (await ImageTransfer.BeginAsync(input, default)).WriteArchiveAsync(input, output, "app:v", _ => { }, () => { }, default);
     }
 
     private static OrderedDictionary<string, byte[]> FilesOf(MemoryStream tar)

@@ -21,6 +21,9 @@ public sealed record ImageStreamRequest : StreamRequest
 
     /// <summary>Images that arrived more recently are not removed.</summary>
     [Key(5)] public TimeSpan MinAge { get; init; }
+
+    /// <inheritdoc cref="PushedImage.Signature"/>
+    [Key(6)] public string Signature { get; init; } = "";
 }
 
 public enum ImageOperation

@@ -26,20 +26,24 @@ public sealed record PushedImage(string Reference, long TaggedAt, long Size, Pla
 
     private const string CopyPrefix = LabelPrefix + "pushed.";
 
-    public KeyValuePair<string, string> ToLabel() => new(
-        CopyPrefix + Reference,
-        string.Create(CultureInfo.InvariantCulture, $"{TaggedAt} {Size} {Platform.Os} {Platform.Architecture}"));
+    /// <summary>A manager's signature of the reference and <see cref="TaggedAt"/>.</summary>
+    public string Signature { get; init; } = "";
+
+    public KeyValuePair<string, string> ToLabel() => new(CopyPrefix + Reference, string.Create(
+        CultureInfo.InvariantCulture, $"{TaggedAt} {Size} {Platform.Os} {Platform.Architecture} {Signature}"));
 
     public static IEnumerable<PushedImage> On(NodeDescription node)
     {
         foreach (var (key, value) in node.EngineLabels)
             if (key.StartsWith(CopyPrefix, StringComparison.Ordinal)
-                && value.Split(' ') is [var time, var bytes, var os, var architecture, ..]
+                && value.Split(' ') is [var time, var bytes, var os, var architecture, var signature, ..]
                 && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var taggedAt)
-                && taggedAt < DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
                 && long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var size))
                 yield return new PushedImage(
-                    key[CopyPrefix.Length..], taggedAt, size, new Platform { Os = os, Architecture = architecture });
+                    key[CopyPrefix.Length..], taggedAt, size, new Platform { Os = os, Architecture = architecture })
+                {
+                    Signature = signature,
+                };
     }
 
     public static ImmutableSortedDictionary<string, string> WithoutLabels(

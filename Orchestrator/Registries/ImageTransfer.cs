@@ -13,6 +13,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
 {
     private const int ChunkBytes = 64 * 1024;
     private const int TarBlock = 512;
+    private const long MaxLayerBytes = 1L << 40;
 
     public static long LengthOf(ArchivedImage image, int omitted) =>
         (2 * sizeof(long)) + image.Config.Bytes.Length
@@ -57,14 +58,16 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// cannot load a prefix of the archive.
     /// </summary>
     /// <param name="tag">a valid image reference, which needs no escaping in JSON</param>
+    /// <param name="reserve">called with the length of each layer before it is written</param>
     /// <param name="progressed">called after each chunk</param>
     public async Task WriteArchiveAsync(
-        Stream input, Stream output, string tag, Action progressed, CancellationToken ct)
+        Stream input, Stream output, string tag, Action<long> reserve, Action progressed, CancellationToken ct)
     {
         var buffer = new byte[ChunkBytes];
         for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
         {
-            var length = await ReadNumberAsync(input, long.MaxValue, ct);
+            var length = await ReadNumberAsync(input, MaxLayerBytes, ct);
+            reserve(length);
             await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
             for (var left = length; left > 0; left -= ChunkBytes)
             {

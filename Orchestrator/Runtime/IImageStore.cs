@@ -29,7 +29,8 @@ public interface IImageStore
 
     /// <summary>Stores the whole image or nothing.</summary>
     /// <returns>false if layers were omitted and the engine refused the transfer</returns>
-    Task<bool> ImportAsync(string image, long taggedAt, Stream transfer, CancellationToken ct);
+    /// <param name="hasRoom">asked before each layer, with the bytes that the engine is still going to write</param>
+    Task<bool> ImportAsync(ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct);
 
     /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>
     Task<ImageExport> ExportAsync(string image, Stream scratch, CancellationToken ct);

@@ -34,7 +34,7 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
         return _current = new DiskCondition(pressure.Length == 0 && collects ? full : pressure, full);
     }
 
-    /// <summary>Whether a temporary file of this size leaves the disk short of being full.</summary>
+    /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
     public bool HasRoom(string directory, long bytes) =>
         Read(directory) is not { } space || space.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(space.TotalBytes);
 

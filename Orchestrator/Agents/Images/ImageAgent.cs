@@ -64,7 +64,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
                 var present = await images.CountPresentLayersAsync(request.Image, request.Layers, ct);
                 return new ImageReply { PresentLayers = present };
             case ImageOperation.Import:
-                if (!await images.ImportAsync(request.Image, request.TaggedAt, stream, ct))
+                if (!await images.ImportAsync(request, stream, HasRoom, ct))
                     return new ImageReply { Error = "the engine needs all layers", NeedsAllLayers = true };
                 LogReceived(request.Image);
                 RetryWaitingTasks();
@@ -80,6 +80,8 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
             default:
                 return await PruneAsync(images, request, stream, ct);
         }
+
+        bool HasRoom(long bytes) => images.Directories.All(directory => storage.Disks.HasRoom(directory, bytes));
     }
 
     private async Task<ImageReply> PruneAsync(

@@ -40,7 +40,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         IReadOnlyList<PushedImageDto> images =
         [
             .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
-               let latest = ImageCatalog.Latest(tag)
+               let latest = ImageCatalog.Latest(state, tag)
                from version in tag.GroupBy(copy => copy.Name.Digest)
                let isLatest = version.Key == latest?.Name.Digest
                orderby isLatest descending
@@ -92,15 +92,16 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         if (http.Number("tagged-at", "millisecond") is not { } time
             || time == 0 || time > (ulong)manager.Time.GetUtcNow().AddYears(100).ToUnixTimeMilliseconds())
             throw ApiException.Bad("tagged-at: expected the value TaggedAt of the plan");
+        var import = ImageCatalog.ImportRequest(manager.Store.Current, name, (long)time);
         var reply = ImageCatalog.SkipReason(node) is { } reason
             ? new ImageReply { Error = reason }
-            : await NodesOf(manager).ImportAsync(node.Id, name.Text, (long)time, http.Request.Body, ct);
+            : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
         // A client that is still sending would see a broken connection instead of the error.
         await http.Request.Body.CopyToAsync(Stream.Null, ct);
         var tag = PushedReference.TagOf(name);
         reply = await AfterReportAsync(
             manager, node.Id, reply,
-            copies => copies.Any(copy => copy.Tag == tag && copy.Image.TaggedAt >= (long)time),
+            copies => copies.Any(copy => copy.Tag == tag && copy.Image.TaggedAt >= import.TaggedAt),
             ct);
         await Respond.JsonAsync(http, Write(node, reply), ClusterImageJson.Wire.NodeImageResultDto);
     }

@@ -2,6 +2,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Registries;
 using Orchestrator.Scheduling;
+using Orchestrator.Security;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Images;
@@ -40,7 +41,8 @@ internal static class ImageCatalog
         if (name.Digest.Length > 0)
             return Copies(state).Of(name.Text).FirstOrDefault();
         var prefix = PushedReference.TagOf(name) + "@";
-        return Latest(Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
+        return Latest(
+            state, Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
     }
 
     /// <summary>Describes a pushed image as a registry would; null if the name was not pushed.</summary>
@@ -52,8 +54,20 @@ internal static class ImageCatalog
         : null;
 
     /// <summary>A node that was down during a push still reports the earlier version under the tag.</summary>
-    public static ImageCopy? Latest(IEnumerable<ImageCopy> ofOneTag) =>
-        ofOneTag.Where(copy => copy.Image.TaggedAt > 0).MaxBy(copy => copy.Image.TaggedAt);
+    public static ImageCopy? Latest(StateSnapshot state, IEnumerable<ImageCopy> ofOneTag) => ofOneTag
+        .Where(copy => copy.Image.TaggedAt > 0).OrderByDescending(copy => copy.Image.TaggedAt)
+        .FirstOrDefault(copy => TagSignature.IsValid(state.Cluster, copy.Image));
+
+    /// <param name="taggedAt">0 for a version that does not have the tag</param>
+    public static ImageStreamRequest ImportRequest(StateSnapshot state, ImageName name, long taggedAt)
+    {
+        var reference = $"{PushedReference.TagOf(name)}@{name.Digest}";
+        return new ImageStreamRequest
+        {
+            Operation = ImageOperation.Import, Image = reference, TaggedAt = taggedAt,
+            Signature = TagSignature.Sign(state.Cluster, reference, taggedAt),
+        };
+    }
 
     /// <summary>Every task has a kept revision, so these include the images of all tasks.</summary>
     public static ImmutableArray<string> Needed(StateSnapshot state) =>

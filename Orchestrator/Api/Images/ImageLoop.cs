@@ -66,6 +66,11 @@ internal sealed partial class ImageLoop(
 
     private async Task CopyAsync(NodeId target, string image, CancellationToken ct)
     {
+        if (!PushedReference.TryParse(image, out var name))
+        {
+            await RejectAsync(target, image, "its name is not valid", ct);
+            return;
+        }
         var state = store.Current;
         var copies = ImageCatalog.Copies(state).Of(image).DistinctBy(copy => copy.Node.Id).ToList();
         var sources = copies.Where(copy => copy.Node.Id != target && ImageCatalog.SkipReason(copy.Node) is null)
@@ -73,17 +78,23 @@ internal sealed partial class ImageLoop(
         var reason = copies.Count == 0
             ? "no other node has it: push it again with swarmnet image push"
             : $"the nodes that have it are unavailable: {string.Join(", ", copies.Take(MaxSources).Select(NameOf))}";
-        var latest = ImageName.TryParse(image, out var name) ? ImageCatalog.Resolve(state, name.WithoutDigest) : null;
-        var taggedAt = latest is not null && latest.Name.Digest == name!.Digest ? latest.Image.TaggedAt : 0;
+        var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
+        var taggedAt = latest?.Name.Digest == name.Digest ? latest.Image.TaggedAt : 0;
+        var import = ImageCatalog.ImportRequest(state, name, taggedAt);
         var first = _copies++ & int.MaxValue; // rotates through the sources
         for (var attempt = 0; attempt < Math.Min(MaxSources, sources.Count); attempt++)
         {
             var source = sources[((first % sources.Count) + attempt) % sources.Count];
-            var reply = await _nodes.CopyAsync(source, target, image, taggedAt, ct);
+            var reply = await _nodes.CopyAsync(source, target, import, ct);
             if (reply.Error.Length == 0)
                 return;
             reason = $"copying it from {NameOf(source)} failed: {reply.Error}";
         }
+        await RejectAsync(target, image, reason, ct);
+    }
+
+    private async Task RejectAsync(NodeId target, string image, string reason, CancellationToken ct)
+    {
         LogNotCopied(log, image, target.Value, reason);
         await _nodes.RequestAsync(
             target, new ImageStreamRequest { Operation = ImageOperation.Reject, Image = image, Reason = reason }, ct);

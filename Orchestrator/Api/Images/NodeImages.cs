@@ -23,10 +23,9 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
         },
         ct);
 
-    public Task<ImageReply> ImportAsync(NodeId node, string image, long taggedAt, Stream data, CancellationToken ct) =>
+    public Task<ImageReply> ImportAsync(NodeId node, ImageStreamRequest import, Stream data, CancellationToken ct) =>
         CallAsync(
-            node, new ImageStreamRequest { Operation = ImageOperation.Import, Image = image, TaggedAt = taggedAt },
-            TransferTimeout,
+            node, import, TransferTimeout,
             async (stream, token) =>
             {
                 await data.CopyToAsync(stream, token);
@@ -34,10 +33,9 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
             },
             ct);
 
-    /// <summary>Relays the layers that the target lacks. Workers do not listen, so they cannot connect directly.
-    /// </summary>
+    /// <summary>Relays the layers that the target lacks, because workers have no listener.</summary>
     public async Task<ImageReply> CopyAsync(
-        ImageCopy source, NodeId target, string image, long taggedAt, CancellationToken ct)
+        ImageCopy source, NodeId target, ImageStreamRequest import, CancellationToken ct)
     {
         var reply = await RelayAsync(omitsLayers: true);
         return reply.NeedsAllLayers ? await RelayAsync(omitsLayers: false) : reply;
@@ -52,14 +50,13 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
                     return export;
                 var probe = omitsLayers
                     ? await RequestAsync(
-                        target, new() { Operation = ImageOperation.Probe, Image = image, Layers = export.Layers },
-                        token)
+                        target, import with { Operation = ImageOperation.Probe, Layers = export.Layers }, token)
                     : new ImageReply();
                 if (probe.Error.Length > 0)
                     return probe;
                 await FrameStream.WriteFrameAsync(stream, probe, token);
                 await stream.CompleteWritesAsync(token);
-                return await ImportAsync(target, image, taggedAt, stream, token);
+                return await ImportAsync(target, import, stream, token);
             },
             ct);
     }

@@ -70,10 +70,11 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
 
     /// <summary>The engine verifies each layer against the configuration.</summary>
     /// <returns>why the engine refused the image; empty if it did not</returns>
-    /// <exception cref="IOException">the input ended early or stalled</exception>
-    public async Task<string> LoadAsync(ImageTransfer transfer, Stream input, string tag, CancellationToken ct)
+    /// <exception cref="IOException">the input ended early or stalled, or does not fit on the disk</exception>
+    public async Task<string> LoadAsync(
+        ImageTransfer transfer, Stream input, string tag, Func<long, bool> hasRoom, CancellationToken ct)
     {
-        var (pipe, refusal) = (new Pipe(), "");
+        var (pipe, refusal, total) = (new Pipe(), "", 0L);
         using var stall = new CancellationTokenSource(StallTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
         // The containerd image store reports a layer that it cannot unpack as ordinary output.
@@ -94,8 +95,17 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
         }
         finally
         {
-            await ended.CancelAsync();
+            // The rest of the input is discarded: cancelling a read would reset the stream and lose the reply.
+            await pipe.Reader.CompleteAsync();
             await writing; // a failure of the input is the cause of the engine's
+        }
+
+        // The engine stores the archive, and then unpacks all of its layers beside it.
+        void Reserve(long layerBytes)
+        {
+            total += layerBytes;
+            if (!hasRoom(layerBytes + total))
+                throw new IOException("the node has too little free disk space for the image");
         }
 
         async Task WriteAsync()
@@ -103,13 +113,12 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
             try
             {
                 await transfer.WriteArchiveAsync(
-                    input, pipe.Writer.AsStream(leaveOpen: true), tag, () => stall.CancelAfter(StallTimeout),
+                    input, pipe.Writer.AsStream(leaveOpen: true), tag, Reserve, () => stall.CancelAfter(StallTimeout),
                     ended.Token);
             }
-            catch (OperationCanceledException)
+            catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {
-                if (stall.IsCancellationRequested)
-                    throw new IOException($"no progress for {StallTimeout.TotalMinutes:0} minutes");
+                throw new IOException($"no progress for {StallTimeout.TotalMinutes:0} minutes");
             }
             finally
             {

@@ -12,7 +12,7 @@ namespace Orchestrator.Runtime.Docker;
 /// <param name="OwnsTag">swarmnet also gave the pushed image its plain tag in the engine</param>
 internal sealed record LedgerEntry(
     string Name, string Id, DateTimeOffset ArrivedAt, string Pushed = "", long TaggedAt = 0, bool OwnsTag = false,
-    long Size = 0, string Os = "", string Architecture = "")
+    long Size = 0, string Os = "", string Architecture = "", string Signature = "")
 {
     /// <summary>The name and tag of a pushed image.</summary>
     [JsonIgnore]

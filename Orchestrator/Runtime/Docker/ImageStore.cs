@@ -31,7 +31,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         .. _ledger.Entries.Where(entry => entry.Pushed.Length > 0).OrderByDescending(entry => entry.ArrivedAt)
             .Select(entry => new PushedImage(
                 entry.Pushed, entry.TaggedAt, entry.Size,
-                new Model.Platform { Os = entry.Os, Architecture = entry.Architecture })),
+                new Model.Platform { Os = entry.Os, Architecture = entry.Architecture })
+            {
+                Signature = entry.TaggedAt > 0 ? entry.Signature : "",
+            }),
     ];
 
     public ImmutableArray<string> Directories { get; private set; } = [];
@@ -61,8 +64,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         return present;
     }
 
-    public async Task<bool> ImportAsync(string image, long taggedAt, Stream transfer, CancellationToken ct)
+    public async Task<bool> ImportAsync(
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct)
     {
+        var image = request.Image;
         var (pushed, name) = (Parse(image), PushedReference.InEngine(image));
         var header = await ImageTransfer.BeginAsync(transfer, ct);
         if (header.Config.Digest != pushed.Digest)
@@ -72,7 +77,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         {
             await _engine.TagAsync(same.ID, name, ct);
         }
-        else if (await _engine.LoadAsync(header, transfer, name, ct) is { Length: > 0 } refusal)
+        else if (await _engine.LoadAsync(header, transfer, name, hasRoom, ct) is { Length: > 0 } refusal)
         {
             await _engine.RemoveAsync(name, ct);
             return header.OmittedLayers > 0 ? false : throw Refused($"the engine refused the image: {refusal}");
@@ -82,7 +87,8 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         await RecordAsync(
             new LedgerEntry(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
             {
-                TaggedAt = taggedAt, Size = stored.Size, Os = platform.Os, Architecture = platform.Architecture,
+                TaggedAt = request.TaggedAt, Signature = request.Signature, Size = stored.Size,
+                Os = platform.Os, Architecture = platform.Architecture,
             },
             ct);
         _rejections.TryRemove(name, out _);
@@ -201,7 +207,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             await _engine.TagAsync(added.Id, tag, ct);
         added = takesTag
             ? added with { OwnsTag = ownsTag }
-            : added with { TaggedAt = known?.TaggedAt ?? 0, OwnsTag = known?.OwnsTag ?? false };
+            : added with
+            {
+                TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
+            };
         _ledger.Update(all => all.Where(entry => entry.Pushed != added.Pushed)
             .Select(entry => takesTag && entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry)
             .Append(added));

@@ -1,0 +1,27 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Model;
+
+namespace Orchestrator.Security;
+
+/// <summary>
+/// Proves that a manager gave a pushed image its tag. Nodes store and report the tags, so without this proof a
+/// compromised worker could claim any tag and have its own image deployed on every node.
+/// </summary>
+internal static class TagSignature
+{
+    private const int Bytes = 16;
+
+    /// <param name="reference"><c>name:tag@digest</c></param>
+    public static string Sign(Cluster? cluster, string reference, long taggedAt)
+    {
+        var message = string.Create(CultureInfo.InvariantCulture, $"pushed image tag\n{reference}\n{taggedAt}");
+        var mac = HMACSHA256.HashData(Encoding.UTF8.GetBytes(cluster?.CaKey ?? ""), Encoding.UTF8.GetBytes(message));
+        return Convert.ToHexStringLower(mac, 0, Bytes);
+    }
+
+    public static bool IsValid(Cluster? cluster, PushedImage image) => CryptographicOperations.FixedTimeEquals(
+        Encoding.UTF8.GetBytes(Sign(cluster, image.Reference, image.TaggedAt)),
+        Encoding.UTF8.GetBytes(image.Signature));
+}
