@@ -1,9 +1,11 @@
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Images;
+using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Registries;
 using Orchestrator.Security;
+using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Api;
@@ -46,6 +48,40 @@ public sealed class PushedImageTests
         _plane.UpdateService(AddService(First, 1), spec => WithImage(spec, Second), template: true);
         _plane.Converge();
         Assert.That(ImageCatalog.Needed(_plane.State), Is.EquivalentTo(new[] { First, Second }));
+    }
+
+    [Test]
+    public void The_latest_push_of_a_deployed_tag_is_kept_for_its_deployment()
+    {
+        AddNode("a", Copy(First, 0), Copy(Second, 20), Copy("other:1@" + PushedReference.DigestOf([3]), 30));
+        AddService(First, 1);
+        Assert.That(ImageCatalog.AwaitingDeployment(_plane.State), Is.EqualTo(new[] { Second }));
+    }
+
+    [Test]
+    public async Task A_deploy_webhook_resolves_a_pushed_tag_and_the_API_hides_the_nodes_report()
+    {
+        await using var host = await ApiHost.StartManagerAsync();
+        var copy = Copy(Second, 20) with { Signature = TagSignature.Sign(host.State.Cluster, Second, 20) };
+        await host.ApplyAsync(Change.Create(AddNode("a", copy) with { Meta = ApiHost.Now() }));
+        await host.PostAsync("/services/create", $$"""{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"{{First}}"} } }""");
+        await host.PostAsync("/service-hooks/create?service=web", "");
+        var update = new ImageUpdate(host.Context.Manager!, host.Context.Registries);
+        Assert.That((await update.RunAsync(host.State.ServiceHooks.Values.Single(), "", "", default)).Image, Is.EqualTo(Second));
+        Assert.That((await host.GetAsync("/nodes/a")).Body, Does.Contain("\"Hostname\":\"a\"").And.Not.Contain(PushedImage.LabelPrefix));
+    }
+
+    [Test]
+    public void An_update_does_not_stop_a_task_that_a_full_disk_cannot_replace()
+    {
+        AddNode("a");
+        var service = AddService("nginx:1", 1);
+        _plane.Converge();
+        var running = _plane.Running(service).Single().Id;
+        ChangeLabels("a", labels => labels.Add(LabelNames.DiskFull, "no space"));
+        _plane.UpdateService(service, spec => WithImage(spec, "nginx:2"), template: true);
+        _plane.Converge();
+        Assert.That(_plane.State.Task(running)!.Status.State, Is.EqualTo(TaskState.Running));
     }
 
     [Test]

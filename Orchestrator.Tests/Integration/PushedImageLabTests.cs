@@ -65,7 +65,6 @@ public sealed class PushedImageLabTests
         Assert.That(second.Errors, Does.Contain("host2: sent 2 of 4 layers"));
         var usesContainerd = (await _cluster.Lab.DockerAsync(3, "info")).Contains("io.containerd.snapshotter", StringComparison.Ordinal);
         Assert.That(second.Errors, Does.Contain($"host3: sent {(usesContainerd ? 4 : 2)} of 4 layers"));
-        await TestContext.Out.WriteLineAsync($"containerd image store on host3: {usesContainerd}");
         Assert.That(await _cluster.ReceivedBytesAsync(2) - before, Is.InRange(1_000_000, 5_000_000));
         await RunAsync("service", "update", "-d", "--image", "app:1", "web");
         await WaitVersionsAsync("second", "second", "second");
@@ -189,6 +188,7 @@ public sealed class PushedImageLabTests
                 "a waiting task", () => RunAsync("service", "ps", "--no-trunc", "web"),
                 tasks => tasks.Contains("disk full on 1 node", StringComparison.Ordinal));
             Assert.That((await _cluster.RunAsync("explain", "service", "web")).All, Does.Contain("the node's disk is full"));
+            Assert.That((await _cluster.RunAsync("explain", "node", "host2")).All, Does.Contain("the node's disk is full"));
             Assert.That(await _cluster.ContainersAsync(2), Is.EqualTo(containers));
         }
         finally

@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
+using Orchestrator.Registries;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Rules;
@@ -112,6 +113,8 @@ public sealed class OpenApiTests
         _host.Context.Manager = _host.Context.Manager! with { Stats = new FixedStats() };
         _host.Node.Facts = new HostFacts { Disk = new DiskFacts { Directory = "/data", Error = "gone" }, Engine = new EngineFacts() };
         var node = ApiHost.SampleNode("node2", "web");
+        var pushed = new PushedImage("pushed:1@" + PushedReference.DigestOf([]), 0, 1, new Platform());
+        node = node with { Description = node.Description with { EngineLabels = StringMap.Empty.AddRange([pushed.ToLabel()]) } };
         await _host.ApplyAsync(
             Change.Create(node),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));

@@ -44,14 +44,21 @@ public sealed class ServiceImageTests
 
     [TestCase("--resolve-image never app:1", "app:1")]
     [TestCase("--no-resolve-image app:1", "app:1")]
-    [TestCase("--pull never app:1", "app:1")]
-    [TestCase("--pull missing app:1", "app:1")]
     [TestCase($"app:1@{Older}", $"app:1@{Older}")]
     [TestCase("/usr/bin/app", "/usr/bin/app")]
     public async Task Nobody_is_asked_who_need_not_be(string args, string image)
     {
         Assert.That(ImageOf(await SentAsync(["create", .. args.Split(' ')])), Is.EqualTo(image));
         Assert.That(daemon.Seen, Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_policy_that_avoids_registries_resolves_only_a_pushed_tag(
+        [Values("never", "missing")] string policy, [Values("app:1", "other:1")] string pushed)
+    {
+        daemon.On("GET /swarmnet/v1/images", $$"""[{"Name":"{{pushed}}","TaggedAt":"2030-01-01T00:00:00Z"}]""")
+            .On("GET /distribution/app:1/json", Found);
+        Assert.That(ImageOf(await SentAsync("create", "--pull", policy, "app:1")), Is.EqualTo(pushed == "app:1" ? $"app:1@{Digest}" : "app:1"));
     }
 
     [Test]

@@ -132,11 +132,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var manager = context.RequireManager();
         var request = new ImageStreamRequest { Operation = ImageOperation.Prune, MinAge = MinAge(http) };
+        var awaiting = ImageCatalog.AwaitingDeployment(manager.Store.Current);
         var results = await OnEachAsync(
             Select(manager.Store.Current, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
             async (node, ct) =>
             {
-                var needed = ImageCatalog.Needed(manager.Store.Current);
+                var needed = ImageCatalog.Needed(manager.Store.Current).AddRange(awaiting);
                 var reply = await NodesOf(manager).PruneAsync(node.Id, request, needed, ct);
                 return await AfterReportAsync(
                     manager, node.Id, reply,

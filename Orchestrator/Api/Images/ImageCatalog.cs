@@ -77,6 +77,22 @@ internal static class ImageCatalog
             .Select(spec => spec.Template.Container.Image).Distinct(),
     ];
 
+    /// <summary>
+    /// The latest pushes of the tags that services run in some pushed version. Removing one would make the next
+    /// deployment resolve its tag in a registry, where the name may belong to somebody else.
+    /// </summary>
+    public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
+    {
+        var tags = state.Services.Values.Select(service => service.Spec.Template.Container.Image)
+            .Select(image => PushedReference.TryParse(image, out var name) ? PushedReference.TagOf(name) : null)
+            .OfType<string>().ToHashSet(StringComparer.Ordinal);
+        return tags.Count == 0 ? [] :
+        [
+            .. Copies(state).GroupBy(copy => copy.Tag).Where(copies => tags.Contains(copies.Key))
+                .Select(copies => Latest(state, copies)?.Image.Reference).OfType<string>(),
+        ];
+    }
+
     /// <summary>The pushed images that tasks wait for.</summary>
     public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
         state.Revisions.Values.Where(revision => PushedReference.IsPushed(revision.Spec.Template.Container.Image))

@@ -111,7 +111,9 @@ internal sealed partial class ImageLoop(
             return;
         }
         var request = new ImageStreamRequest { Operation = ImageOperation.Collect, MinAge = MinAge };
-        var reply = await _nodes.PruneAsync(node, request, ImageCatalog.Needed(store.Current), ct);
+        var state = store.Current;
+        var reply = await _nodes.PruneAsync(
+            node, request, [.. ImageCatalog.Needed(state), .. ImageCatalog.AwaitingDeployment(state)], ct);
         if (reply.Error.Length > 0)
             LogNotCollected(log, node.Value, reply.Error);
     }
