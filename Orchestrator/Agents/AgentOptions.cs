@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 using Orchestrator.Security;
 
 namespace Orchestrator.Agents;
@@ -25,6 +26,12 @@ public sealed record AgentOptions
     /// <summary>Beside those that the runtime knows of.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
+    /// <summary>With less free disk space, the node takes no new tasks.</summary>
+    public FreeSpaceThreshold MinFreeDisk { get; init; }
+
+    /// <summary>With less free disk space, unneeded images are removed.</summary>
+    public FreeSpaceThreshold ImageGcFreeDisk { get; init; }
+
     public string DaemonVersion { get; init; } = "";
 
     /// <summary><c>ip:port</c> of managers to try besides those that earlier sessions named.</summary>
@@ -41,8 +48,8 @@ public sealed record AgentOptions
     /// <summary>Runtime calls of one kind at once.</summary>
     public int Parallelism { get; init; } = 16;
 
-    /// <summary>Concurrent streams to managers.</summary>
-    public int MaxStreams { get; init; } = 64;
+    /// <summary>Concurrent streams to managers. <c>docker stats</c> needs one for each container.</summary>
+    public int MaxStreams { get; init; } = 256;
 
     /// <summary>How often everything is looked at, in case a hint was lost.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
