@@ -47,7 +47,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         return results.Found.IsEmpty ? throw results.NotFound($"No such image: {name}") : results;
     }
 
-    private static ImageCopy Newest(EngineResults<JsonNode> results) =>
+    private static EngineImage Newest(EngineResults<JsonNode> results) =>
         ImageCopies.Newest(results.Found.Select(found => (found.Engine, (JsonNode?)found.Value)))!;
 
     private static JsonArray NodesOf(IEnumerable<NodeEngine> engines) => engines.Select(one => one.Name).ToJson();
@@ -66,7 +66,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         var target = EngineFilters.TargetOf(http, filters);
         var (found, _) = await view.Only(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
-        var images = found.SelectMany(list => list.Value.Items().Select(image => new ImageCopy(list.Engine, image)))
+        var images = found.SelectMany(list => list.Value.Items().Select(image => new EngineImage(list.Engine, image)))
             .GroupBy(copy => copy.Image.Text("Id"))
             .Select(copies =>
             {

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 namespace Orchestrator.Api.Engines;
 
 /// <summary>An image as one engine has it.</summary>
-internal sealed record ImageCopy(NodeEngine Engine, JsonNode Image);
+internal sealed record EngineImage(NodeEngine Engine, JsonNode Image);
 
 /// <summary>
 /// A tag can name different images on different nodes. For the cluster as one host, it names the newest of them.
@@ -22,8 +22,8 @@ internal static class ImageCopies
         engine.FindAsync($"{PathOf(name)}/json", ct, version);
 
     /// <returns>null when no engine has the image</returns>
-    public static ImageCopy? Newest(IEnumerable<(NodeEngine Engine, JsonNode? Image)> copies) => copies
-        .Where(copy => copy.Image is not null).Select(copy => new ImageCopy(copy.Engine, copy.Image!))
+    public static EngineImage? Newest(IEnumerable<(NodeEngine Engine, JsonNode? Image)> copies) => copies
+        .Where(copy => copy.Image is not null).Select(copy => new EngineImage(copy.Engine, copy.Image!))
         .MaxBy(copy => DateTimeOffset.TryParse(copy.Image.Text("Created"), CultureInfo.InvariantCulture, out var time)
             ? time
             : DateTimeOffset.MinValue);
@@ -31,7 +31,7 @@ internal static class ImageCopies
     /// <summary>Gives the target the image, without needing a registry or its credentials where possible.</summary>
     /// <param name="present">the target's image of that name</param>
     public static async Task SupplyAsync(
-        string name, ImageCopy source, NodeEngine target, JsonNode? present, CancellationToken ct)
+        string name, EngineImage source, NodeEngine target, JsonNode? present, CancellationToken ct)
     {
         if (present.Text("Id") == source.Image.Text("Id"))
             return;
