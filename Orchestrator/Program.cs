@@ -9,6 +9,7 @@ using Orchestrator.Runtime.Processes;
 return args switch
 {
     ["task-shim", var directory] => Shim.Run(directory),
+    [AccessHelper.Command, var directory] => await AccessHelper.RunAsync(directory),
     [HelperOptions.Command, .. var arguments] => await NetworkHelperProgram.RunAsync(arguments),
     _ => await CliApplication.RunAsync(args, HostCommands(), OfflineDoctor.RunAsync, CancellationToken.None),
 };

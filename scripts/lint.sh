@@ -12,7 +12,7 @@ mkdir -p $output
 
 files() { # files PATHSPEC...: committed or not
   local file
-  git ls-files --cached --others --exclude-standard -- "$@" | while read -r file; do
+  git ls-files --cached --others --exclude-standard -- "$@" ':!Orchestrator/Page/vendor' | while read -r file; do
     [[ ! -f $file ]] || grep -qxF "$file" $config/exempt.txt || echo "$file"
   done
 }

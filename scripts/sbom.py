@@ -22,7 +22,7 @@ def licence_of(folder: pathlib.Path) -> str:
     return "NOASSERTION"
 
 
-def package(name: str, version: str, licence: str) -> dict[str, object]:
+def package(name: str, version: str, licence: str, registry: str = "nuget") -> dict[str, object]:
     """One entry of the list."""
     return {
         "SPDXID": "SPDXRef-" + re.sub(r"[^A-Za-z0-9.-]", "-", name),
@@ -37,7 +37,7 @@ def package(name: str, version: str, licence: str) -> dict[str, object]:
             {
                 "referenceCategory": "PACKAGE-MANAGER",
                 "referenceType": "purl",
-                "referenceLocator": f"pkg:nuget/{name}@{version}",
+                "referenceLocator": f"pkg:{registry}/{name.replace('@', '%40')}@{version}",
             }
         ],
     }
@@ -60,6 +60,12 @@ def linked_packages(assets: dict) -> list[dict[str, object]]:
     return found
 
 
+def vendored_packages() -> list[dict[str, object]]:
+    """The npm packages that the web UI embeds."""
+    notice = pathlib.Path("Orchestrator/Page/vendor/LICENSE.txt").read_text(encoding="utf-8")
+    return [package(name, version, "MIT", "npm") for name, version in re.findall(r"npm package (\S+) ([\d.]+),", notice)]
+
+
 def main() -> None:
     """Writes the document to standard output."""
     version, arch, program = sys.argv[1:]
@@ -69,7 +75,7 @@ def main() -> None:
     own = package("swarmnet", version, "Apache-2.0")
     own["externalRefs"] = []
     own["checksums"] = [{"algorithm": "SHA256", "checksumValue": digest}]
-    inside = linked_packages(assets)
+    inside = linked_packages(assets) + vendored_packages()
     json.dump(
         {
             "spdxVersion": "SPDX-2.3",

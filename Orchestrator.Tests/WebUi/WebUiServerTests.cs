@@ -217,6 +217,10 @@ public sealed class WebUiServerTests
     [TestCase("restore DIR/private", "no such file")]
     [TestCase("backup --force DIR/private", "this command is not allowed to write files")]
     [TestCase("-H unix://DIR/api.sock join-token manager", "--host is not available")]
+    [TestCase("cp DIR/private web:/tmp", "not allowed to use the host")]
+    [TestCase("cp web:/etc/hosts DIR/private", "not allowed to use the host")]
+    [TestCase("port-forward web :80", "not allowed to use the host")]
+    [TestCase("exec -i web cat", "not allowed to use the host")]
     [TestCase("daemon --help", "unknown command")]
     public async Task A_command_has_no_access_to_the_host(string line, string error)
     {
@@ -224,6 +228,22 @@ public sealed class WebUiServerTests
         var response = await RunAsync(line.Replace("DIR", _directory.FullName, StringComparison.Ordinal));
         Assert.That(response.Body, Does.Contain(error));
         Assert.That(await File.ReadAllTextAsync(HostPath("private")), Is.EqualTo("content"));
+    }
+
+    /// <summary>404 means that the handler ran: there is no such service.</summary>
+    [TestCase("exec", false, 404)]
+    [TestCase("exec", true, 403)]
+    [TestCase("download", false, 403)]
+    [TestCase("download", true, 403)]
+    [TestCase("upload", false, 403)]
+    [TestCase("port-forward", false, 403)]
+    public async Task A_browser_gets_only_a_terminal_and_only_with_a_writable_token(string route, bool isReadOnly, int status)
+    {
+        using var request = Request($"/api/swarmnet/v1/tasks/web/{route}", token: null);
+        var token = await TokenAsync(new JsonObject { ["LooksOnly"] = isReadOnly }.ToJsonString());
+        request.Headers.Add("Sec-WebSocket-Protocol", $"swarmnet.task.v1, bearer.{token}");
+        using var response = await _client.SendAsync(request);
+        Assert.That((int)response.StatusCode, Is.EqualTo(status));
     }
 
     [Test]

@@ -72,7 +72,8 @@ public static class CliApplication
             using var invocation = new Invocation(command, parsed, context, options.Address(context));
             return await command.Run(invocation, token);
         });
-        return InvokeAsync(command, command.Path, normal, context, ct);
+        var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
+        return InvokeAsync(command, command.Path, normal, parsing, ct);
     }
 
     private static Task<int> RunHostAsync(

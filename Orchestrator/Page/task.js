@@ -7,6 +7,7 @@ import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
 import { read } from './server.js';
 import { isOver, kindOf, reasonOf } from './states.js';
+import { TaskTerminal } from './terminal.js';
 import { needsUsage, usage } from './usage.js';
 import { h } from './view.js';
 import { ago, bytes, count, cpus, fullMoment, imageOf, lasting } from './words.js';
@@ -14,6 +15,7 @@ import { ago, bytes, count, cpus, fullMoment, imageOf, lasting } from './words.j
 export function taskView([id]) {
     const details = new Answer(() => read(`api/tasks/${encodeURIComponent(id)}`));
     const explanation = new Answer(() => read(`api/swarmnet/v1/explain/tasks/${encodeURIComponent(id)}`));
+    const terminal = new TaskTerminal(id);
     let logs = null;
 
     function draw() {
@@ -101,6 +103,7 @@ export function taskView([id]) {
                 kind === 'running' && use(task, more),
                 others(task),
             ),
+            terminal.draw(task.State === 'running' || task.State === 'starting'),
             kind !== 'waiting' && logs.draw(),
         );
     }

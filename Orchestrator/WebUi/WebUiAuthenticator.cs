@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.Net.Http.Headers;
 using Orchestrator.Api;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Security.Access;
 
@@ -14,11 +16,16 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
 {
     private const string Scheme = "Bearer ";
 
+    /// <summary>Browsers cannot set a WebSocket's headers, and proxies log URLs: the token is a subprotocol.</summary>
+    private const string ProtocolPrefix = "bearer.";
+
     /// <returns>empty when the request has none</returns>
     public static string BearerToken(HttpContext http) =>
         http.Request.Headers.Authorization.ToString() is var text && text.StartsWith(Scheme, StringComparison.Ordinal)
             ? text[Scheme.Length..]
-            : "";
+            : Array.Find(
+                http.Request.Headers.GetCommaSeparatedValues(HeaderNames.SecWebSocketProtocol),
+                name => name.StartsWith(ProtocolPrefix, StringComparison.Ordinal))?[ProtocolPrefix.Length..] ?? "";
 
     public ValueTask<Caller> AuthenticateAsync(HttpContext http) => new(http.RequiredPermission()?.Kind switch
     {
@@ -31,7 +38,7 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
     {
         FileEndpoints.Kind => files.ChallengeAsync(http),
         not null when caller == Caller.Anonymous => WebUiTokens.RejectAsync(http, api),
-        CommandEndpoint.Kind =>
+        CommandEndpoint.Kind or TaskAccessEndpoints.ExecKind =>
             Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this token is read-only"),
         _ => Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this operation is not available in the web UI"),
     };

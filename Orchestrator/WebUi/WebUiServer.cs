@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Configuration;
 using Orchestrator.Infrastructure;
@@ -70,6 +71,7 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         new SessionEndpoint(api, basePath).Map(application);
         new CommandEndpoint(context.Options.SocketPath, context.Time).Map(application);
         ApiApplication.MapRoutes(application.MapGroup("/api"), api, context.Time);
+        new TaskAccessEndpoints(api).MapHttp2Exec(application.MapGroup("/api"));
         return application;
     }
 

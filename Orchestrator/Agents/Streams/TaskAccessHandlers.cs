@@ -1,8 +1,49 @@
 using Orchestrator.Model;
+using Orchestrator.Runtime;
+using Orchestrator.Runtime.Access;
+using Orchestrator.Runtime.Docker;
+using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Agents.Streams;
 
+/// <summary>Serves commands, copies and forwarded connections for the tasks of this node.</summary>
 internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners)
 {
-    public StreamHandler? For(StreamRequest request) => throw new NotImplementedException($"{agent}{runners}");
+    private readonly ITaskAccess? _access = agent.Runtime switch
+    {
+        DockerRuntime docker => new DockerTaskAccess(docker.Client, agent.Clock),
+        ProcessRuntime processes => processes.Access,
+        _ => null,
+    };
+
+    public StreamHandler? For(StreamRequest request) => _access is not { } access ? null : request switch
+    {
+        ExecStreamRequest exec => InTask(
+            exec.TaskId, (container, client, ct) => access.ExecAsync(container, exec, client, ct)),
+        CopyStreamRequest copy => InTask(
+            copy.TaskId, (container, client, ct) => access.CopyAsync(container, copy, client, ct)),
+        PortStreamRequest port => InTask(port.TaskId, async (container, client, ct) =>
+        {
+            var pid = await access.FindProcessAsync(container, ct);
+            await AccessSession.ServeAsync(
+                client, client, (channel, life) => TaskPorts.ForwardAsync(pid, port.Port, channel, agent.Clock, life),
+                ct);
+        }),
+        _ => null,
+    };
+
+    private StreamHandler InTask(
+        TaskId task, Func<string, Stream, CancellationToken, Task> serve) => async (client, ct) =>
+    {
+        try
+        {
+            await (runners.Find(task)?.View.Task.ContainerId is { Length: > 0 } container
+                ? serve(container, client, ct)
+                : throw new RuntimeException(RuntimeFailure.NotFound, "the task is not running"));
+        }
+        catch (RuntimeException e)
+        {
+            await AccessSession.ServeAsync(client, client, (_, _) => Task.FromException<int>(e), ct);
+        }
+    };
 }

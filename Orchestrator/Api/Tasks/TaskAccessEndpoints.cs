@@ -1,8 +1,69 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.WebSockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Security;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Tasks;
 
+/// <summary>WebSockets into a task. Without an upgrade, each route responds with the task that it would use.</summary>
 internal sealed class TaskAccessEndpoints(ApiContext context)
 {
-    public void Map(IEndpointRouteBuilder routes) => _ = context;
+    public const string ExecKind = "exec";
+
+    private const string Prefix = "/swarmnet/v1/tasks/{id}";
+
+    private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(20);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet($"{Prefix}/exec", Serve(TaskAccessRequests.Exec)).Requires(Verb.Create, ExecKind);
+        routes.MapGet($"{Prefix}/download", Serve(TaskAccessRequests.Download)).Requires(Verb.Read, "task-archive");
+        routes.MapGet($"{Prefix}/upload", Serve(TaskAccessRequests.Upload)).Requires(Verb.Update, "task-archive");
+        routes.MapGet($"{Prefix}/port-forward", Serve(TaskAccessRequests.Port)).Requires(Verb.Create, "port-forward");
+    }
+
+    /// <summary>Over HTTP/2, a browser opens a WebSocket with an extended CONNECT request (RFC 8441).</summary>
+    public void MapHttp2Exec(IEndpointRouteBuilder routes) => routes
+        .MapMethods($"{Prefix}/exec", [HttpMethods.Connect], Serve(TaskAccessRequests.Exec))
+        .Requires(Verb.Create, ExecKind);
+
+    /// <summary>Only these routes have the middleware, so that it costs other requests nothing.</summary>
+    private RequestDelegate Serve(Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read) => new WebSocketMiddleware(
+        http => ServeAsync(http, read), Options.Create(new WebSocketOptions()), NullLoggerFactory.Instance).Invoke;
+
+    private async Task ServeAsync(HttpContext http, Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read)
+    {
+        var isWebUi = http.Features.Get<PageToken>() is not null;
+        // The same-origin policy does not cover WebSockets: any site could reach the API's loopback port.
+        if (!isWebUi && http.Request.Headers.Origin.Count > 0)
+            throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
+        var manager = context.RequireManager();
+        var state = manager.Store.Current;
+        var task = TaskTargets.Find(state, http.RouteText("id"));
+        if (!http.WebSockets.IsWebSocketRequest)
+        {
+            var target = new TaskTargetDto { Id = task.Key, Name = TaskTargets.NameOf(state, task) };
+            await Respond.JsonAsync(http, target, TaskAccessJson.Wire.TaskTargetDto);
+            return;
+        }
+        if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessJson.Protocol))
+            throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessJson.Protocol}");
+        LongBody.Allow(http);
+        using var socket = await http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
+        {
+            SubProtocol = TaskAccessJson.Protocol,
+            KeepAliveInterval = PingInterval,
+            // Other clients are local, so their loss is noticed anyway, and one that is suspended keeps its command.
+            KeepAliveTimeout = isWebUi ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
+        });
+        await new TaskSocket(socket, manager).ServeAsync(
+            task.NodeId!.Value, json => read(task.Id, json), http.RequestAborted);
+    }
 }

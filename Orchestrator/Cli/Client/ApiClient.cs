@@ -1,4 +1,6 @@
+using System.Net;
 using System.Net.Http.Headers;
+using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
@@ -14,6 +16,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     private const int MaxBody = 256 * 1024 * 1024;
 
     private const string RegistryHeader = "X-Registry-Auth";
+
+    /// <summary>A random key only guards against caching proxies, and the daemon is reached without one.</summary>
+    private const string WebSocketKey = "c3dhcm1uZXQtd2Vic29jaw==";
 
     private readonly Lazy<HttpMessageInvoker> _http = new(() => ApiConnection.Open(address));
 
@@ -95,6 +100,25 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = body };
         return Read(await SendAsync(request, ct), type);
+    }
+
+    /// <summary>Only the handshake is subject to the timeout. The framework's own would hide error messages.</summary>
+    public async Task<WebSocket> OpenWebSocketAsync(string path, string protocol, CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(path))
+        {
+            Headers =
+            {
+                { "Connection", "Upgrade" }, { "Upgrade", "websocket" }, { "Sec-WebSocket-Version", "13" },
+                { "Sec-WebSocket-Protocol", protocol }, { "Sec-WebSocket-Key", WebSocketKey },
+            },
+        };
+        using var timeout = new Deadline(Timeout, clock, ct);
+        var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
+        if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
+            throw await GuardAsync(token => OnThreadAsync(() => Refusal(response, token), token), timeout.Token, ct);
+        return WebSocket.CreateFromStream(
+            await response.Content.ReadAsStreamAsync(ct), isServer: false, protocol, keepAliveInterval: TimeSpan.Zero);
     }
 
     private Uri Url(string path) => new($"http://{address.Authority}{path}");

@@ -50,12 +50,14 @@ internal sealed class FieldFile
     }
 
     /// <summary>Whole or not at all, readable by the owner only: the environment may hold secrets.</summary>
-    internal void Save(string path)
+    internal void Save(string path) => DurableFile.Replace(path, ToBytes());
+
+    internal byte[] ToBytes()
     {
         var text = new StringBuilder();
         foreach (var field in _fields)
             text.Append(field.Key).Append('=').Append(field.Value).Append('\0');
-        DurableFile.Replace(path, Encoding.UTF8.GetBytes(text.ToString()));
+        return Encoding.UTF8.GetBytes(text.ToString());
     }
 
     /// <returns>null when there is no such file</returns>
@@ -71,6 +73,11 @@ internal sealed class FieldFile
             return null;
         }
 
+        return Parse(text);
+    }
+
+    internal static FieldFile Parse(string text)
+    {
         var fields = new FieldFile();
         foreach (var entry in text.Split('\0', StringSplitOptions.RemoveEmptyEntries))
             if (entry.IndexOf('=', StringComparison.Ordinal) is var split and > 0)

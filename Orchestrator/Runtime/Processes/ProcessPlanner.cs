@@ -146,13 +146,17 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
         if (spec.NoNewPrivileges)
             prefix.AddRange(Tool("setpriv", "NoNewPrivileges"), "--no-new-privs", "--");
-        if (account is null)
-            return prefix.ToImmutable();
-        prefix.AddRange(
-            Tool("setpriv", "a user"), $"--reuid={account.User}", $"--regid={account.Group}",
-            $"--groups={string.Join(',', account.Groups)}", "--");
+        if (account is not null)
+            prefix.AddRange(SwitchTo(account));
         return prefix.ToImmutable();
     }
+
+    /// <summary><see cref="TaskAccount"/> reads the account back from these words.</summary>
+    internal static ImmutableArray<string> SwitchTo(HostAccount account) =>
+    [
+        Tool("setpriv", "a user"), $"--reuid={account.User}", $"--regid={account.Group}",
+        $"--groups={string.Join(',', account.Groups)}", "--",
+    ];
 
     private static string Ulimit(string name)
     {

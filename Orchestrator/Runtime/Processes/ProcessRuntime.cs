@@ -39,6 +39,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime
 
     public string Kind => "process";
 
+    internal ProcessTaskAccess Access => new(_options, _states);
+
     public Task<NodeDescription> DescribeAsync(CancellationToken ct) => Task.FromResult(HostInventory.Describe());
 
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)

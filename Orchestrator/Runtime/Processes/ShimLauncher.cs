@@ -27,7 +27,7 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
     {
         using var patience = new CancellationTokenSource(Patience, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
-        using var process = Process.Start(StartInfo(directory))
+        using var process = Process.Start(StartInfo(options.SelfPath, "task-shim", directory))
             ?? throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot start {options.SelfPath}");
         try
         {
@@ -62,9 +62,9 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         return new string(text, 0, await errors.ReadBlockAsync(text, ct)).Trim();
     }
 
-    private ProcessStartInfo StartInfo(TaskDirectory directory)
+    internal static ProcessStartInfo StartInfo(string program, string command, TaskDirectory directory)
     {
-        var start = new ProcessStartInfo(options.SelfPath, ["task-shim", directory.Path])
+        var start = new ProcessStartInfo(program, [command, directory.Path])
         {
             WorkingDirectory = "/",
             RedirectStandardInput = true,

@@ -14,13 +14,36 @@ internal static partial class Spawner
     private const short SetSignalDefaults = 0x04;
     private const short SetSignalMask = 0x08;
     private const short SetSession = 0x80;
+    private const int ReadWrite = 2;
 
     /// <summary>Larger than each opaque structure of the C libraries in use (the largest is 336 bytes).</summary>
     private const int OpaqueBytes = 1024;
 
     /// <returns>the process id, which is its group's and session's id too</returns>
     /// <exception cref="Win32Exception">it could not be started; carries errno</exception>
-    internal static int Start(ProcessPlan plan, int stdout, int stderr)
+    internal static int Start(ProcessPlan plan, int stdout, int stderr) => Start(plan, actions =>
+    {
+        Check(AddOpen(actions, 0, "/dev/null", 0, 0));
+        Check(AddDuplicate(actions, stdout, 1));
+        Check(AddDuplicate(actions, stderr, 2));
+    });
+
+    /// <param name="standard">the descriptors of its input, output and error</param>
+    internal static int Start(ProcessPlan plan, int[] standard) => Start(plan, actions =>
+    {
+        for (var fd = 0; fd < standard.Length; fd++)
+            Check(AddDuplicate(actions, standard[fd], fd));
+    });
+
+    /// <summary>The first terminal that a new session opens becomes its controlling terminal.</summary>
+    internal static int StartOnTerminal(ProcessPlan plan, string terminal) => Start(plan, actions =>
+    {
+        Check(AddOpen(actions, 0, terminal, ReadWrite, 0));
+        Check(AddDuplicate(actions, 0, 1));
+        Check(AddDuplicate(actions, 0, 2));
+    });
+
+    private static int Start(ProcessPlan plan, Action<nint> addStreams)
     {
         var actions = Marshal.AllocHGlobal(OpaqueBytes);
         var attributes = Marshal.AllocHGlobal(OpaqueBytes);
@@ -28,9 +51,7 @@ internal static partial class Spawner
         try
         {
             Check(ActionsInit(actions));
-            Check(AddOpen(actions, 0, "/dev/null", 0, 0));
-            Check(AddDuplicate(actions, stdout, 1));
-            Check(AddDuplicate(actions, stderr, 2));
+            addStreams(actions);
             SetAttributes(attributes, signals);
             Check(Spawn(out var pid, plan.Argv[0], actions, attributes, [.. plan.Argv, null], [.. plan.Env, null]));
             return pid;

@@ -161,13 +161,19 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             Say(StandardError, "the task whose network this task shares has just ended");
             return false;
         }
-        Check(Native.Unshare(Native.OwnDirectory), "unshare the supervisor's working directory");
-        Enter($"/proc/{owner.Pid}/ns/net", Native.NewNetwork);
-        Enter($"/proc/{owner.Pid}/ns/mnt", Native.NewMounts);
+        Follow(owner.Pid);
         return true;
     }
 
-    private static void Enter(string path, int kind)
+    /// <summary>Moves the calling thread to the network and mount namespaces of a process.</summary>
+    internal static void Follow(int pid)
+    {
+        Check(Native.Unshare(Native.OwnDirectory), "unshare the supervisor's working directory");
+        Enter($"/proc/{pid}/ns/net", Native.NewNetwork);
+        Enter($"/proc/{pid}/ns/mnt", Native.NewMounts);
+    }
+
+    internal static void Enter(string path, int kind)
     {
         using var space = File.OpenHandle(path);
         Check(Native.SetNamespace((int)space.DangerousGetHandle(), kind), "enter the task's namespace");

@@ -24,8 +24,9 @@ internal sealed class AccessRole
         Verb.Read, "config", "diagnosis", "event", "info", "log", "log-level", "network", "node", "overview", "secret",
         "service", "task", "usage", "volume", "web-ui-session", "web-ui-token"));
 
-    /// <summary>A writable web UI token in the browser, which makes changes only through commands.</summary>
-    public static AccessRole WebUiEditor { get; } = new(WebUiViewer._grants, Grant(Verb.Create, "command"));
+    /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals.</summary>
+    public static AccessRole WebUiEditor { get; } =
+        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"));
 
     /// <summary>A command that runs for a writable web UI token.</summary>
     public static AccessRole WebUiCommand { get; } = new(

@@ -1,0 +1,56 @@
+using System.Globalization;
+using Orchestrator.Api.Common;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Tasks;
+
+/// <summary>Selects the running task that a user means.</summary>
+internal static class TaskTargets
+{
+    /// <param name="text">a service, <c>SERVICE.SLOT</c>, <c>SERVICE.NODE</c>, or a task's name, id or prefix</param>
+    /// <exception cref="ApiException">nothing has that name, or no such task is running</exception>
+    public static ServiceTask Find(StateSnapshot state, string text) =>
+        Candidates(state, text)
+            // A task stays in Starting until it is healthy, which is when users most want to look inside.
+            .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running })
+            .OrderBy(task => NodeOf(state, task)?.IsDown != false)
+            .ThenBy(task => task.Desired > TaskState.Complete)
+            .ThenBy(task => task.Status.State != TaskState.Running)
+            .ThenBy(task => task.Slot)
+            .ThenBy(task => task.Key, StringComparer.Ordinal)
+            .FirstOrDefault()
+        ?? throw ApiException.Conflict($"{text} has no running task: check its state with \"swarmnet service ps\"");
+
+    public static string NameOf(StateSnapshot state, ServiceTask task) =>
+        state.Services.GetValueOrDefault(task.ServiceId.Value) is { } service
+            ? TaskMapper.NameOf(service.Spec, task)
+            : task.Key;
+
+    private static IEnumerable<ServiceTask> Candidates(StateSnapshot state, string text)
+    {
+        if (state.Tasks.GetValueOrDefault(text[(text.LastIndexOf('.') + 1)..]) is { } exact
+            && (text == exact.Key || text == NameOf(state, exact)))
+            return [exact];
+        if ((state.ServiceNamed(text) ?? state.Services.GetValueOrDefault(text)) is { } whole)
+            return state.TasksOf(whole.Id).Values;
+        for (var dot = text.LastIndexOf('.'); dot > 0; dot = text.LastIndexOf('.', dot - 1))
+        {
+            var place = text[(dot + 1)..];
+            if (state.ServiceNamed(text[..dot]) is { } service
+                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, place)).ToList() is [_, ..] tasks)
+                return tasks;
+        }
+        return state.Tasks.Any(row => row.Key.StartsWith(text, StringComparison.Ordinal))
+            ? [Lookups.Task(state, text)]
+            : throw ApiException.Missing($"service or task {text} not found");
+    }
+
+    private static bool IsAt(StateSnapshot state, ServiceTask task, string place) =>
+        (task.Slot > 0 && task.Slot.ToString(CultureInfo.InvariantCulture) == place)
+        || (NodeOf(state, task) is { } node
+            && (node.Key == place || place.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));
+
+    private static Node? NodeOf(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } node ? state.Nodes.GetValueOrDefault(node.Value) : null;
+}

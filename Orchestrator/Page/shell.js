@@ -1,0 +1,97 @@
+/** Joins xterm.js to a command in a task. This module and the library load when the first terminal opens. */
+import { Kind, TaskChannel } from './channel.js';
+import { ask } from './server.js';
+import { base } from './signin.js';
+
+/** @param {string} name */
+const vendored = name => new URL(`vendor/${name}`, base).href;
+
+/** @type {Promise<any[]> | null} */
+let library = null;
+
+/**
+ * @param {HTMLElement} element
+ * @param {string} task the task's id
+ * @param {string[]} command
+ * @param {() => void} started
+ * @param {AbortSignal} signal ends the command, and removes the terminal
+ * @returns {Promise<number>} the exit code
+ */
+export async function runShell(element, task, command, started, signal) {
+    const path = `api/swarmnet/v1/tasks/${encodeURIComponent(task)}/exec`;
+    library ??= load();
+    // A browser hides why a WebSocket was refused, so a plain request goes first.
+    const [[{ Terminal }, { FitAddon }]] = await Promise.all([library, ask(path)]);
+    signal.throwIfAborted();
+
+    const terminal = new Terminal({
+        documentOverride: documentWithAdoptedStyles(signal),
+        fontFamily: getComputedStyle(element).getPropertyValue('--mono'),
+        fontSize: 13,
+        scrollback: 5000,
+    });
+    const fit = new FitAddon();
+    terminal.loadAddon(fit);
+    terminal.open(element);
+    fit.fit();
+    terminal.focus();
+    const sizes = new ResizeObserver(() => fit.fit());
+    sizes.observe(element);
+
+    const request = { Cmd: command, Stdin: true, Tty: true, Columns: terminal.cols, Rows: terminal.rows };
+    const channel = new TaskChannel(new URL(path, base), request, (frame, consumed) => {
+        if (frame.kind === Kind.Ready) started();
+        terminal.write(frame.payload, consumed);
+    });
+    const encoder = new TextEncoder();
+    terminal.onData((/** @type {string} */ text) => channel.write(encoder.encode(text)));
+    terminal.onBinary((/** @type {string} */ bytes) => channel.write(Uint8Array.from(bytes, one => one.charCodeAt(0))));
+    terminal.onResize(() => channel.resize(terminal.cols, terminal.rows));
+    signal.addEventListener('abort', () => {
+        channel.close();
+        sizes.disconnect();
+        terminal.dispose();
+    });
+    return await channel.exit;
+}
+
+function load() {
+    // xterm.js sets true colours through style attributes, which the content security policy blocks.
+    HTMLSpanElement.prototype.setAttribute = function (name, value) {
+        if (name === 'style') this.style.cssText = value;
+        else Element.prototype.setAttribute.call(this, name, value);
+    };
+    const style = new Promise((onload, onerror) => {
+        const link = document.createElement('link');
+        document.head.append(Object.assign(link, { rel: 'stylesheet', href: vendored('xterm.css'), onload, onerror }));
+    });
+    return Promise.all([import(vendored('xterm.js')), import(vendored('addon-fit.js')), style]).catch(() => {
+        library = null;
+        throw new Error('its files cannot be loaded; reload the page');
+    });
+}
+
+/**
+ * The content security policy blocks the style elements that xterm.js creates, but allows constructed style sheets.
+ * @param {AbortSignal} signal removes the sheets
+ */
+function documentWithAdoptedStyles(signal) {
+    /** @param {string} tag */
+    function createElement(tag) {
+        if (tag !== 'style') return document.createElement(tag);
+        const sheet = new CSSStyleSheet();
+        document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
+        signal.addEventListener('abort', () => {
+            document.adoptedStyleSheets = document.adoptedStyleSheets.filter(other => other !== sheet);
+        });
+        return Object.defineProperty(document.createElement('template'), 'textContent', {
+            set: text => sheet.replaceSync(text),
+        });
+    }
+    return new Proxy(document, {
+        get(target, name) {
+            const value = name === 'createElement' ? createElement : Reflect.get(target, name);
+            return typeof value === 'function' ? value.bind(target) : value;
+        },
+    });
+}
