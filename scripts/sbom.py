@@ -63,7 +63,8 @@ def linked_packages(assets: dict) -> list[dict[str, object]]:
 def vendored_packages() -> list[dict[str, object]]:
     """The npm packages that the web UI embeds."""
     notice = pathlib.Path("Orchestrator/Page/vendor/LICENSE.txt").read_text(encoding="utf-8")
-    return [package(name, version, "MIT", "npm") for name, version in re.findall(r"npm package (\S+) ([\d.]+),", notice)]
+    found = re.findall(r"npm package (\S+) ([\d.]+),", notice)
+    return [package(name, version, "MIT", "npm") for name, version in found]
 
 
 def main() -> None:

@@ -75,16 +75,16 @@ internal sealed class TaskAccessLabTests(string runtime)
         """,
         "same y y closed 141 background missing");
 
+    /// <summary>The Docker engine drops output that waits for 2 s after the exit. These sizes just fill the buffers.</summary>
     [Test]
-    public async Task Output_is_complete_for_a_client_that_reads_it_long_after_the_exit()
-    {
-        var marker = Marker();
-        await ScriptAsync(
-            $$"""
-            sn exec $T sh -c 'head -c 1500000 /dev/zero; touch {{_remote}}/{{marker}}' | { sleep 6; wc -c; }
-            """,
-            "1500000");
-    }
+    public Task Output_is_complete_for_a_client_that_stalls() => ScriptAsync(
+        """
+        for size in 2350000 2450000 2550000 2650000; do
+          sn exec $T head -c $size /dev/zero | { dd bs=1 count=1 2>/dev/null; sleep 4; cat; } | wc -c >$size &
+        done
+        wait; cat 2*
+        """,
+        "2350000 2450000 2550000 2650000");
 
     [Test]
     public async Task A_signal_reaches_a_command_that_reads_none_of_its_input()
@@ -138,9 +138,20 @@ internal sealed class TaskAccessLabTests(string runtime)
         sn cp $T:$R/missing . 2>/dev/null; echo $?
         sn cp tree/file $T:$R/missing/file 2>/dev/null; echo $?
         sn cp tree $T:$R/new/file 2>/dev/null; echo $?
-        head -c 9000 /dev/zero >big; tar -c big | head -c 5000 | sn cp - $T:$R 2>/dev/null; echo $?
+        yes | head -c 9000 >big
+        for cut in 5000 9728; do tar -c big | head -c $cut | sn cp - $T:$R 2>/dev/null; echo $?; done
         """,
-        "empty file followed hard link tree 751 2 file data same regular file tree/ tree/file 3 3 1 1");
+        "empty file followed hard link tree 751 2 file data same regular file tree/ tree/file 3 3 1 1 1");
+
+    [Test]
+    public Task Copies_have_the_owner_and_the_rights_of_the_runtimes_writer() => ScriptAsync(
+        """
+        sn exec -u 0 $T sh -c "mkdir -m 700 $R/private && echo secret >$R/private/file"
+        echo data >owned && chown 1234 owned && sn cp owned $T:$R && sn exec $T stat -c %u $R/owned
+        sn cp owned $T:$R/private 2>/dev/null; echo $?
+        sn cp $T:$R/private/file . 2>/dev/null; echo $?
+        """,
+        runtime == "docker" ? "0 0 0" : "65534 1 1");
 
     [Test]
     public async Task Forwarding_reaches_the_tasks_localhost_with_half_close_and_outlives_a_failed_connection()

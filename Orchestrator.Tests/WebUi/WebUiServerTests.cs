@@ -1,13 +1,16 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Hosting;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Serialization;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.WebUi;
@@ -292,6 +295,39 @@ public sealed class WebUiServerTests
         Assert.That((int)answer.StatusCode, Is.EqualTo(401));
     }
 
+    /// <summary>A browser uses HTTP/2 whenever the web UI has TLS.</summary>
+    [Test]
+    public async Task A_terminal_opens_over_HTTP_2_and_reports_a_node_that_is_too_old()
+    {
+        await EndAsync();
+        await StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
+        _host.Context.Manager = _host.Context.Manager! with { Streams = new OldNodes() };
+        await _host.PostAsync("/services/create", """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app:1"}}}""");
+        await _host.AddTaskAsync(_host.State.ServiceNamed("web")!, 1, TaskState.Running, FakeNode.Id.Value);
+        var fingerprint = _certificate.Fingerprint.Replace(":", "", StringComparison.Ordinal);
+        using var browser = new HttpMessageInvoker(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions =
+            {
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    certificate!.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256) == fingerprint,
+            },
+        });
+        using var socket = new ClientWebSocket
+        {
+            Options = { HttpVersion = HttpVersion.Version20, HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact },
+        };
+        socket.Options.AddSubProtocol("swarmnet.task.v1");
+        socket.Options.AddSubProtocol($"bearer.{await TokenAsync()}");
+        using var limit = new CancellationTokenSource(Eventually.Patience);
+        await socket.ConnectAsync(new Uri($"wss://127.0.0.1:{_client.BaseAddress!.Port}/api/swarmnet/v1/tasks/web/exec"), browser, limit.Token);
+        await socket.SendAsync("""{"Cmd":["sh"]}"""u8.ToArray(), WebSocketMessageType.Text, endOfMessage: true, limit.Token);
+        var frame = new byte[1024];
+        var count = (await socket.ReceiveAsync(frame, limit.Token)).Count;
+        Assert.That(Encoding.UTF8.GetString(frame, 0, count), Does.EndWith("runs an older version of swarmnet"));
+    }
+
     private async Task StartAsync(DaemonOptions options)
     {
         _host = await ApiHost.StartManagerAsync();
@@ -358,5 +394,11 @@ public sealed class WebUiServerTests
         while (true)
             if (await events.ReadLineAsync(ct) is { } line && line.StartsWith("data: ", StringComparison.Ordinal))
                 return JsonNode.Parse(line["data: ".Length..])!;
+    }
+
+    private sealed class OldNodes : INodeStreams
+    {
+        public Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct) =>
+            throw new NodeStreamException(InviteOutcome.Unsupported);
     }
 }

@@ -25,14 +25,13 @@ export async function runShell(element, task, command, started, signal) {
     signal.throwIfAborted();
 
     const terminal = new Terminal({
-        documentOverride: documentWithAdoptedStyles(signal),
         fontFamily: getComputedStyle(element).getPropertyValue('--mono'),
         fontSize: 13,
         scrollback: 5000,
     });
     const fit = new FitAddon();
     terminal.loadAddon(fit);
-    terminal.open(element);
+    withAdoptedStyles(() => terminal.open(element), signal);
     fit.fit();
     terminal.focus();
     const sizes = new ResizeObserver(() => fit.fit());
@@ -57,6 +56,7 @@ export async function runShell(element, task, command, started, signal) {
 
 function load() {
     // xterm.js sets true colours through style attributes, which the content security policy blocks.
+    /** @type {(this: HTMLElement, name: string, value: string) => void} */
     HTMLSpanElement.prototype.setAttribute = function (name, value) {
         if (name === 'style') this.style.cssText = value;
         else Element.prototype.setAttribute.call(this, name, value);
@@ -73,25 +73,25 @@ function load() {
 
 /**
  * The content security policy blocks the style elements that xterm.js creates, but allows constructed style sheets.
+ * @param {() => void} action its style elements are replaced by such sheets
  * @param {AbortSignal} signal removes the sheets
  */
-function documentWithAdoptedStyles(signal) {
+function withAdoptedStyles(action, signal) {
+    const create = document.createElement.bind(document);
     /** @param {string} tag */
     function createElement(tag) {
-        if (tag !== 'style') return document.createElement(tag);
+        if (tag !== 'style') return create(tag);
         const sheet = new CSSStyleSheet();
         document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
         signal.addEventListener('abort', () => {
             document.adoptedStyleSheets = document.adoptedStyleSheets.filter(other => other !== sheet);
         });
-        return Object.defineProperty(document.createElement('template'), 'textContent', {
-            set: text => sheet.replaceSync(text),
-        });
+        return Object.defineProperty(create('template'), 'textContent', { set: text => sheet.replaceSync(text) });
     }
-    return new Proxy(document, {
-        get(target, name) {
-            const value = name === 'createElement' ? createElement : Reflect.get(target, name);
-            return typeof value === 'function' ? value.bind(target) : value;
-        },
-    });
+    Object.defineProperty(document, 'createElement', { value: createElement, configurable: true });
+    try {
+        action();
+    } finally {
+        Reflect.deleteProperty(document, 'createElement');
+    }
 }

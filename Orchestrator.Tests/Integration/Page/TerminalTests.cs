@@ -41,7 +41,7 @@ internal sealed class TerminalTests
         await Expect(viewer.GetByRole(AriaRole.Button, new() { Name = "Open terminal" })).ToHaveCountAsync(0);
 
         (await daemon.SwarmnetAsync("ui", "--revoke", token)).Succeeded();
-        await Eventually.True("the end of the shell", () => !HasShell());
+        await Eventually.True("the end of the shell", () => Programs.With($"task-access {daemon.DataDirectory}").IsEmpty);
         await browser.CloseAllAsync();
 
         bool HasShell() => Programs.With($"task-access {daemon.DataDirectory}").Any(helper => !Programs.ChildrenOf(helper).IsEmpty);

@@ -2,6 +2,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.WebSockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orchestrator.Api.Contracts;
@@ -13,7 +15,7 @@ using Orchestrator.Security.Access;
 namespace Orchestrator.Api.Tasks;
 
 /// <summary>WebSockets into a task. Without an upgrade, each route responds with the task that it would use.</summary>
-internal sealed class TaskAccessEndpoints(ApiContext context)
+internal sealed partial class TaskAccessEndpoints(ApiContext context)
 {
     public const string ExecKind = "exec";
 
@@ -55,6 +57,9 @@ internal sealed class TaskAccessEndpoints(ApiContext context)
         }
         if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessJson.Protocol))
             throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessJson.Protocol}");
+        var logger = http.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger<TaskAccessEndpoints>();
+        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
+        LogAccess(logger, task.Key, caller.Name, permission);
         LongBody.Allow(http);
         using var socket = await http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
         {
@@ -66,4 +71,8 @@ internal sealed class TaskAccessEndpoints(ApiContext context)
         await new TaskSocket(socket, manager).ServeAsync(
             task.NodeId!.Value, json => read(task.Id, json), http.RequestAborted);
     }
+
+    /// <summary>Omits the request, whose arguments and variables may hold secrets.</summary>
+    [LoggerMessage(LogLevel.Information, "Access to task {Task} by {Caller}: {Permission}")]
+    private static partial void LogAccess(ILogger logger, string task, string caller, Permission? permission);
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Orchestrator.Model;
@@ -26,7 +27,14 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         var path = request.FollowsLink ? (await FollowAsync(request.Path, ct)).Path : request.Path;
         await using var archive = await engine.OpenAsync(Route(path), ct);
         await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
-        await channel.SendAllAsync(archive, ct);
+        var (buffer, end) = (new byte[TaskFrame.MaxPayloadBytes], new ArchiveEnd());
+        while (await archive.ReadAtLeastAsync(buffer, buffer.Length, false, ct) is var count and > 0)
+        {
+            end.Add(buffer.AsSpan(0, count));
+            await channel.SendAsync(new(TaskFrameKind.Data, buffer.AsMemory(0, count)), ct);
+        }
+        end.Require(); // the engine ends its response normally even if it fails halfway
+        await channel.SendAsync(TaskFrame.Of(TaskFrameKind.End), ct);
     }
 
     private async Task UploadAsync(CopyStreamRequest request, CancellationToken ct)
@@ -43,7 +51,12 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         var sending = SendChunksAsync(exchange.Stream, life.Token);
         try
         {
-            var status = await exchange.ReadStatusAsync(ct);
+            var response = exchange.ReadStatusAsync(life.Token);
+            // Any other failure of sending means that the engine has given up, and its response says why.
+            if (await Task.WhenAny(response, sending) == sending
+                && sending.Exception?.InnerException is TaskAccessException)
+                await sending;
+            var status = await response;
             if (status == HttpStatusCode.NotFound)
                 throw CopyPlan.MissingDirectory(plan.Directory);
             if (status != HttpStatusCode.OK)
@@ -57,17 +70,19 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
     }
 
     /// <summary>The last chunk is sent only after the client's end frame, so the engine notices truncation.</summary>
-    private async Task SendChunksAsync(Stream body, CancellationToken ct)
+    private async Task SendChunksAsync(NetworkStream body, CancellationToken ct)
     {
-        var separator = "";
+        var (separator, end) = ("", new ArchiveEnd());
         while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data, Payload: var data })
         {
             if (data.IsEmpty)
                 continue;
+            end.Add(data.Span);
             await body.WriteAsync(Encoding.ASCII.GetBytes($"{separator}{data.Length:x}\r\n"), ct);
             await body.WriteAsync(data, ct);
             separator = "\r\n";
         }
+        end.Require(); // the engine accepts an archive that is cut between two entries
         await body.WriteAsync(Encoding.ASCII.GetBytes($"{separator}0\r\n\r\n"), ct);
     }
 

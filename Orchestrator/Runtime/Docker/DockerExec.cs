@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Model;
@@ -14,13 +13,11 @@ namespace Orchestrator.Runtime.Docker;
 /// </summary>
 internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
-    private const int EngineHeaderBytes = 8;
-    private const byte EngineStderr = 2;
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private string _id = "";
     private CommandProcess? _process;
+    private bool _hasStarted;
 
     /// <returns>the command's exit code</returns>
     public async Task<int> RunAsync(ExecStreamRequest request, CancellationToken ct)
@@ -58,7 +55,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         var others = Task.WhenAll(SendInputAsync(stream, request, life.Token), ControlAsync(request, life.Token));
         try
         {
-            await ReceiveOutputAsync(stream, request.Tty, ct);
+            await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);
             return await ExitCodeAsync(ct);
         }
         finally
@@ -68,29 +65,20 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
     }
 
-    private async Task ReceiveOutputAsync(NetworkStream stream, bool isTerminal, CancellationToken ct)
+    private async Task SendOutputAsync(ExecOutput output, CancellationToken ct)
     {
-        var (header, buffer) = (new byte[EngineHeaderBytes], new byte[TaskFrame.MaxPayloadBytes]);
-        try
+        while (await output.ReadAsync(ct) is { } frame)
         {
-            while (isTerminal || await stream.ReadAtLeastAsync(header, header.Length, false, ct) == header.Length)
+            var sending = channel.SendAsync(frame, ct).AsTask();
+            while (!sending.IsCompleted)
             {
-                var kind = header[0] == EngineStderr ? TaskFrameKind.Stderr : TaskFrameKind.Data;
-                var rest = isTerminal ? long.MaxValue : BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(4));
-                while (rest > 0)
-                {
-                    var count = await stream.ReadAsync(buffer.AsMemory(0, (int)Math.Min(rest, buffer.Length)), ct);
-                    if (count == 0)
-                        return;
-                    await channel.SendAsync(new(kind, buffer.AsMemory(0, count)), ct);
-                    rest -= count;
-                }
+                await sending.WaitAsync(PollInterval, time, CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                // The engine discards the output that is still unread 2 s after the command has exited.
+                if (!sending.IsCompleted && _process?.IsRunning != true)
+                    await output.ReadAheadAsync(ct);
             }
-        }
-        catch (IOException e)
-            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
-        {
-            // The command left input unread. A Unix socket reports that only after all of its output.
+            await sending;
         }
     }
 
@@ -110,6 +98,9 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         // The oldest supported engine ignores the size in the start request.
         if (request.Tty && await engine.NegotiateAsync(ct) == EngineClient.OldestApi)
             await ResizeAsync(request.Columns, request.Rows, ct);
+        // Sending the output needs the process too. The delay spares short commands this request.
+        await Task.WhenAny(channel.Controls.WaitToReadAsync(ct).AsTask(), Task.Delay(PollInterval * 4, time, ct));
+        await FindProcessAsync(ct);
         await foreach (var frame in channel.Controls.ReadAllAsync(ct))
         {
             if (frame.Kind == TaskFrameKind.Signal)
@@ -139,14 +130,15 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         try
         {
             var start = time.GetTimestamp();
-            while (_process is null && time.GetElapsedTime(start) < engine.AnswerTimeout)
+            while (!_hasStarted && time.GetElapsedTime(start) < engine.AnswerTimeout)
             {
                 var seen = await InspectAsync(ct);
+                if (DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader)
+                    _process = new CommandProcess(leader);
                 if (HasStarted(seen))
-                    return _process = DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader
-                        ? new CommandProcess(leader)
-                        : null;
-                await Task.Delay(PollInterval, time, ct);
+                    _hasStarted = true;
+                else
+                    await Task.Delay(PollInterval, time, ct);
             }
         }
         catch (RuntimeException)

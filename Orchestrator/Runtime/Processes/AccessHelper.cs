@@ -21,8 +21,9 @@ public static class AccessHelper
     public static async Task<int> RunAsync(string directory)
     {
         ShimProcess.Detach();
-        await using var input = new AnonymousPipeClientStream(PipeDirection.In, new SafePipeHandle(0, false));
-        await using var output = new AnonymousPipeClientStream(PipeDirection.Out, new SafePipeHandle(1, false));
+        // Disposing a pipe stream that does not own its handle never returns after asynchronous use.
+        await using var input = new AnonymousPipeClientStream(PipeDirection.In, new SafePipeHandle(0, true));
+        await using var output = new AnonymousPipeClientStream(PipeDirection.Out, new SafePipeHandle(1, true));
         var length = new byte[sizeof(int)];
         await input.ReadExactlyAsync(length);
         var request = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
