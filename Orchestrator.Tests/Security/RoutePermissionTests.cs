@@ -120,7 +120,10 @@ public sealed class RoutePermissionTests
             {
                 var pattern = route.RoutePattern.RawText!;
                 var permissions = route.Metadata.GetOrderedMetadata<Permission>();
-                var results = await Task.WhenAll(credentials.Select(credential => SendAsync(client, method, pattern, credential)));
+                // The web UI's own pipeline has no stand-in for HTTP/2. WebUiServerTests sends a real request.
+                var results = (listener, method) is ("web-ui", "CONNECT")
+                    ? ["as for GET"]
+                    : await Task.WhenAll(credentials.Select(credential => SendAsync(client, method, pattern, credential)));
                 if (pattern == Undeclared)
                     Assert.That(results, Has.All.AnyOf("401", "403", "404"), "a route without a permission is denied");
                 else
