@@ -1,13 +1,16 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Hosting;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 using Orchestrator.Security;
+using Orchestrator.Serialization;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.WebUi;
@@ -217,6 +220,10 @@ public sealed class WebUiServerTests
     [TestCase("restore DIR/private", "no such file")]
     [TestCase("backup --force DIR/private", "this command is not allowed to write files")]
     [TestCase("-H unix://DIR/api.sock join-token manager", "--host is not available")]
+    [TestCase("cp DIR/private web:/tmp", "not allowed to use the host")]
+    [TestCase("cp web:/etc/hosts DIR/private", "not allowed to use the host")]
+    [TestCase("port-forward web :80", "not allowed to use the host")]
+    [TestCase("exec -i web cat", "not allowed to use the host")]
     [TestCase("daemon --help", "unknown command")]
     public async Task A_command_has_no_access_to_the_host(string line, string error)
     {
@@ -224,6 +231,22 @@ public sealed class WebUiServerTests
         var response = await RunAsync(line.Replace("DIR", _directory.FullName, StringComparison.Ordinal));
         Assert.That(response.Body, Does.Contain(error));
         Assert.That(await File.ReadAllTextAsync(HostPath("private")), Is.EqualTo("content"));
+    }
+
+    /// <summary>404 means that the handler ran: there is no such service.</summary>
+    [TestCase("exec", false, 404)]
+    [TestCase("exec", true, 403)]
+    [TestCase("download", false, 403)]
+    [TestCase("download", true, 403)]
+    [TestCase("upload", false, 403)]
+    [TestCase("port-forward", false, 403)]
+    public async Task A_browser_gets_only_a_terminal_and_only_with_a_writable_token(string route, bool isReadOnly, int status)
+    {
+        using var request = Request($"/api/swarmnet/v1/tasks/web/{route}", token: null);
+        var token = await TokenAsync(new JsonObject { ["LooksOnly"] = isReadOnly }.ToJsonString());
+        request.Headers.Add("Sec-WebSocket-Protocol", $"swarmnet.task.v1, bearer.{token}");
+        using var response = await _client.SendAsync(request);
+        Assert.That((int)response.StatusCode, Is.EqualTo(status));
     }
 
     [Test]
@@ -270,6 +293,39 @@ public sealed class WebUiServerTests
         });
         var answer = await browser.GetAsync(new UriBuilder(address) { Host = "127.0.0.1", Fragment = "" }.Uri);
         Assert.That((int)answer.StatusCode, Is.EqualTo(401));
+    }
+
+    /// <summary>A browser uses HTTP/2 whenever the web UI has TLS.</summary>
+    [Test]
+    public async Task A_terminal_opens_over_HTTP_2_and_reports_a_node_that_is_too_old()
+    {
+        await EndAsync();
+        await StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
+        _host.Context.Manager = _host.Context.Manager! with { Streams = new OldNodes() };
+        await _host.PostAsync("/services/create", """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app:1"}}}""");
+        await _host.AddTaskAsync(_host.State.ServiceNamed("web")!, 1, TaskState.Running, FakeNode.Id.Value);
+        var fingerprint = _certificate.Fingerprint.Replace(":", "", StringComparison.Ordinal);
+        using var browser = new HttpMessageInvoker(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions =
+            {
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    certificate!.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256) == fingerprint,
+            },
+        });
+        using var socket = new ClientWebSocket
+        {
+            Options = { HttpVersion = HttpVersion.Version20, HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact },
+        };
+        socket.Options.AddSubProtocol("swarmnet.task.v1");
+        socket.Options.AddSubProtocol($"bearer.{await TokenAsync()}");
+        using var limit = new CancellationTokenSource(Eventually.Patience);
+        await socket.ConnectAsync(new Uri($"wss://127.0.0.1:{_client.BaseAddress!.Port}/api/swarmnet/v1/tasks/web/exec"), browser, limit.Token);
+        await socket.SendAsync("""{"Cmd":["sh"]}"""u8.ToArray(), WebSocketMessageType.Text, endOfMessage: true, limit.Token);
+        var frame = new byte[1024];
+        var count = (await socket.ReceiveAsync(frame, limit.Token)).Count;
+        Assert.That(Encoding.UTF8.GetString(frame, 0, count), Does.EndWith("runs an older version of swarmnet"));
     }
 
     private async Task StartAsync(DaemonOptions options)
@@ -338,5 +394,11 @@ public sealed class WebUiServerTests
         while (true)
             if (await events.ReadLineAsync(ct) is { } line && line.StartsWith("data: ", StringComparison.Ordinal))
                 return JsonNode.Parse(line["data: ".Length..])!;
+    }
+
+    private sealed class OldNodes : INodeStreams
+    {
+        public Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct) =>
+            throw new NodeStreamException(InviteOutcome.Unsupported);
     }
 }
