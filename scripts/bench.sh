@@ -2,8 +2,8 @@
 # Measures, one JSON line a figure on stdout: {"figure":"…","value":…,"unit":"…"}.
 #
 #   scripts/bench.sh                 everything but fleet and micro
-#   scripts/bench.sh NAME…           some of: start, lifecycle, network, access (these need root and dockerd), api, daemon,
-#                                    metrics, page, raft, scheduler, fleet, micro
+#   scripts/bench.sh NAME…           some of: start, lifecycle, network, access, images (these need root and dockerd),
+#                                    api, daemon, metrics, page, raft, scheduler, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
@@ -35,11 +35,11 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # Prefixes of test names. Each prefix runs in its own process.
 declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=LifecycleBenchmark
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
-  [access]=TaskAccessBenchmark
+  [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
   [api]=ServiceCreateBenchmark [daemon]=DaemonBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
-names=(start lifecycle network access api daemon metrics page raft scheduler)
+names=(start lifecycle network access images api daemon metrics page raft scheduler)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -86,7 +86,7 @@ for name in "${names[@]}"; do
       continue ;;
     raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
-    start | lifecycle | network | access)
+    start | lifecycle | network | access | images)
       scripts/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/need-packages.sh docker.io
       [ "$name" != network ] || scripts/need-packages.sh iperf3

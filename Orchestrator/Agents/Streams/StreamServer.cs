@@ -108,7 +108,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot open a stream for logs or statistics: {Error}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot open a stream to a manager: {Error}")]
     private partial void LogUnreachable(string error);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "a stream to the manager at {Manager} ended early: {Error}")]

@@ -18,6 +18,7 @@ internal sealed class ContainerRequest
     /// <summary>The labels are stored in the Raft log.</summary>
     private const int MaxLabelCharacters = 256 * 1024;
 
+    private static readonly string[] SharedLists = ["Links", "VolumesFrom"];
     private static readonly string[] SharedModes = ["NetworkMode", "PidMode", "IpcMode"];
 
     /// <summary>Classic Swarm's environment entries, and the labels that keep them.</summary>
@@ -109,7 +110,7 @@ internal sealed class ContainerRequest
         var holders = EndpointsOf(body).Members().Select(endpoint => endpoint.Value).Append(body.Field("HostConfig"));
         foreach (var holder in holders.OfType<JsonObject>())
         {
-            foreach (var list in new[] { "Links", "VolumesFrom" }.Where(list => holder.Field(list) is JsonArray))
+            foreach (var list in SharedLists.Where(list => holder.Field(list) is JsonArray))
                 holder.Set(list, holder.Texts(list).Select(entry => Without($"{node}/", entry)).ToJson());
             foreach (var mode in SharedModes.Where(mode => holder.Field(mode) is not null))
                 holder.Set(mode, holder.Text(mode).Replace($"{SharedPrefix}{node}/", SharedPrefix));

@@ -16,6 +16,8 @@ internal sealed class EngineImageEndpoints(ApiContext context)
     private const string Kind = "engine-image";
     private const string AuthHeader = "X-Registry-Auth";
 
+    private static readonly string[] NameFields = ["RepoTags", "RepoDigests"];
+
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/images/json", ListAsync).Requires(Verb.Read, "engine");
@@ -71,7 +73,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             .Select(copies =>
             {
                 var image = copies.First().Image;
-                foreach (var field in new[] { "RepoTags", "RepoDigests" })
+                foreach (var field in NameFields)
                 {
                     string[] names = [.. copies.SelectMany(copy => copy.Image.Texts(field)).Distinct()];
                     image[field] = (names.Length > 1 ? names.Where(name => name[0] != '<') : names).ToJson();

@@ -44,6 +44,9 @@ internal static class EngineProxy
     {
         var client = http.Features.Get<RawConnection>()
             ?? throw ApiException.NotImplemented("this listener cannot attach to containers: use the API socket");
+        // Browsers let any site open a WebSocket to the loopback listener.
+        if (http.Connection.RemoteIpAddress is not null && http.Request.Headers.Origin.Count > 0)
+            throw new ApiException(StatusCodes.Status403Forbidden, "web pages may not attach to containers");
         using var request = await RequestOfAsync(engine, http, target, null);
         if (http.Request.Headers.Upgrade is [{ } protocol, ..])
         {
