@@ -365,11 +365,12 @@ public sealed class NetworkEndpointTests
         Assert.That((string?)answer.Json["Warnings"]?[0], isTold ? Does.StartWith("swarmnet.balance=source has no effect") : Is.Null);
     }
 
-    [Test]
-    public async Task A_network_without_a_driver_is_an_overlay_that_containers_can_join()
+    [TestCase("com.docker.compose.project", true)]
+    [TestCase("other", false)]
+    public async Task A_network_without_a_driver_is_an_overlay_and_attachable_for_Compose(string label, bool isAttachable)
     {
-        await host.PostAsync("/networks/create", """{"Name":"plain"}""");
-        Assert.That(host.State.NetworkNamed("plain")!.Spec, Has.Property("Driver").EqualTo("overlay").And.Property("Attachable").True);
+        await host.PostAsync("/networks/create", $$"""{"Name":"plain","Labels":{"{{label}}":"shop"} }""");
+        Assert.That(host.State.NetworkNamed("plain")!.Spec, Has.Property("Driver").EqualTo("overlay").And.Property("Attachable").EqualTo(isAttachable));
     }
 
     [TestCase("connect")]

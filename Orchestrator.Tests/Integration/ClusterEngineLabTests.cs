@@ -18,7 +18,7 @@ internal sealed class ClusterEngineLabTests
     {
         Clients.Require(Client.Docker);
         _cluster = await LabCluster.StartAsync(Client.Swarmnet, 3);
-        await DockerAsync("run", "-d", "--name", "far", "-e", "constraint:node==host3", "--stop-timeout", "0", Image,
+        await DockerAsync("run", "-d", "--name", "far", "-e", "constraint:node==host3", "--label", "com.docker.compose.project=far", Image,
             "sh", "-c", "echo started; exec sleep 3600");
     }
 
@@ -124,11 +124,24 @@ internal sealed class ClusterEngineLabTests
     }
 
     [Test]
+    public async Task A_tag_names_the_image_that_was_tagged_last_on_any_node()
+    {
+        foreach (var (image, host) in new[] { ("nginx:latest", 3), (Image, 1) })
+        {
+            await _cluster.Lab.DockerAsync(host, "tag", image, "moving:1");
+            var id = await DockerAsync("create", "-e", "constraint:node==host2", "moving:1", "true");
+            Assert.That(await DockerAsync("inspect", "-f", "{{.Image}}", id),
+                Is.EqualTo((await _cluster.Lab.DockerAsync(host, "inspect", "-f", "{{.Id}}", image)).Trim()));
+        }
+    }
+
+    [Test]
     public async Task Events_of_other_nodes_come_on_request_and_name_their_node()
     {
-        using var events = new StreamReader(await _cluster.Api.FollowAsync("""/events?since=1&filters={"container":["far"],"event":["start"]}"""));
-        var started = JsonNode.Parse((await events.ReadLineAsync().WaitAsync(Eventually.Patience))!)!;
-        Assert.That((string?)started["Actor"]!["Attributes"]!["node.name"], Is.EqualTo("host3"));
+        using var events = new StreamReader(await _cluster.Api.FollowAsync("""/events?since=1&filters={"container":["far"],"event":["exec_die"]}"""));
+        await DockerAsync("exec", "far", "true");
+        var ended = JsonNode.Parse((await events.ReadLineAsync().WaitAsync(Eventually.Patience))!)!;
+        Assert.That((string?)ended["Actor"]!["Attributes"]!["node.name"], Is.EqualTo("host3"));
     }
 
     [Test]
@@ -139,6 +152,8 @@ internal sealed class ClusterEngineLabTests
         {
             Assert.That(await DockerAsync("ps", "--filter", "name=far", "--format", "{{.Names}}: {{.Status}}"), Is.EqualTo("host3/far: Host Down"));
             Assert.That((await _cluster.Api.ReadAsync("/volumes"))["Warnings"]!.ToJsonString(), Does.Contain("Docker engine of host3"));
+            Assert.That((await _cluster.Manager.DockerAsync("ps", "--filter", "label=com.docker.compose.project=far")).Errors,
+                Does.Contain("the project has containers on an unreachable node"));
         }
         finally
         {

@@ -106,10 +106,21 @@ public sealed class ContainerPlannerTests
     }
 
     [Test]
-    public void Host_paths_prefer_the_node_of_the_request()
+    public void Host_paths_mean_the_node_of_the_request_unless_a_constraint_selects_another()
     {
         const string Bind = """ "HostConfig": {"Binds": ["/srv:/srv"]} """;
         Assert.That(RunMany(2, Bind) + Run($"{Bind}, {OnB}"), Is.EqualTo("aab"));
+        _surveys.Remove(new NodeId("a"));
+        Assert.That(Refusal(Bind), Does.Contain("b: the bind mounts mean paths on a"));
+    }
+
+    [Test]
+    public void A_new_volume_is_refused_while_an_older_node_may_have_it()
+    {
+        const string Mount = """ "HostConfig": {"Binds": ["data:/data"]} """;
+        _surveys.Remove(new NodeId("c"));
+        Assert.That(Refusal(Mount), Does.Contain("volume data may be on c"));
+        Assert.That(Run($"{Mount}, {OnB}"), Is.EqualTo("b"));
     }
 
     [Test]

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
@@ -41,11 +42,13 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         var source = ImageCopies.Newest(surveys.Found.Select(survey => (survey.Engine, survey.Value.Image)))
             ?? throw surveys.NotFound($"No such image: {request.Image}");
         var engine = view.Of(await ReserveAsync(surveys, ct))!;
+        var mayExist = false;
         try
         {
             var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
             await KeepReservedAsync(ImageCopies.SupplyAsync(request.Image, source, engine, present, ct), ct);
             await CreateVolumesAsync(engine, ct);
+            mayExist = true;
             var created = await EngineContainers.CreateAsync(
                 http, context, engine, request.ToEngine(_id, engine.Name), CancellationToken.None);
             view.Clients.Remember(created.Text("Id"), engine);
@@ -54,7 +57,9 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException)
         {
-            await TryChangeAsync(reserved => Change.Delete(reserved));
+            // Without the engine's response, the next sync finds out whether it created the container.
+            if (!mayExist || e is not ApiException { Code: ErrorCodes.EngineUnreachable })
+                await TryChangeAsync(reserved => Change.Delete(reserved));
             throw;
         }
     }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
@@ -31,7 +32,13 @@ internal static class ContainerList
             : filters[key]);
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
-            (node.Engine, Value: LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")))));
+            LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")) switch
+            {
+                // Compose would recreate a container whose mounts it cannot see, and lose its anonymous volumes.
+                [_, ..] when EngineFilters.AreOfCompose(filters) => throw ApiException.Unavailable(
+                    $"the project has containers on an unreachable node: {node.Error}", ErrorCodes.EngineUnreachable),
+                var known => (node.Engine, Value: known),
+            }));
         var containers = new List<JsonNode>();
         foreach (var (engine, listed) in all)
             foreach (var container in listed)

@@ -29,6 +29,11 @@ internal sealed class ContainerPlanner(
         foreach (var volume in request.Volumes)
             if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
                 requirements.Add(requirement);
+        // On another node the engine would create host paths as empty directories.
+        if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } home
+            && state.Node(home) is { Description.RunsImages: true } host && IsEligible(host, requirements))
+            requirements.Add(new Requirement([home],
+                $"the bind mounts mean paths on {host.Description.Hostname}; a constraint selects another node"));
         var spec = request.Spec with
         {
             Template = request.Spec.Template with
@@ -42,9 +47,7 @@ internal sealed class ContainerPlanner(
         };
         var placement = ContainerPlacement.Choose(
             predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
-            spec, node => ObjectionTo(node, requirements),
-            // Host paths most likely mean those of the host where the command was typed.
-            predecessor?.NodeId ?? (request.MountsHostPaths ? self : null), id);
+            spec, node => ObjectionTo(node, requirements), predecessor?.NodeId, id);
         return new StandaloneContainer
         {
             Id = id,
@@ -131,12 +134,13 @@ internal sealed class ContainerPlanner(
             nodes = [predecessor.NodeId];
         Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
         if (holders.Length == 0)
-            return null;
-        Node[] eligible =
-        [
-            .. holders.Where(node => ContainerPlacement.MeetsConstraints(node, request.Spec)
-                && others.All(other => other.Nodes.Contains(node.Id))),
-        ];
+            return state.Nodes.Values.FirstOrDefault(node => node.Description.RunsImages && IsEligible(node, others)
+                && !surveys.ContainsKey(node.Id) && !node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+                is { } old
+                    ? throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
+                        + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}")
+                    : null;
+        Node[] eligible = [.. holders.Where(node => IsEligible(node, others))];
         if (eligible.Length > 1 && eligible.Any(node => node.Description.Volumes?.Find(name)?.IsLocal != false))
             throw ApiException.Conflict(
                 $"volume {name} exists on {string.Join(" and ", eligible.Select(Hostname))}, with separate data: "
@@ -145,6 +149,11 @@ internal sealed class ContainerPlanner(
 
         static string Hostname(Node node) => node.Description.Hostname;
     }
+
+    /// <summary>The request allows the node, whatever its state and free resources.</summary>
+    private bool IsEligible(Node node, List<Requirement> requirements) =>
+        ContainerPlacement.MeetsConstraints(node, request.Spec)
+        && requirements.All(requirement => requirement.Nodes.Contains(node.Id));
 
     private string UnreachableNote => unreachable.Count == 0 ? "" : $" ({string.Join("; ", unreachable.Values)})";
 

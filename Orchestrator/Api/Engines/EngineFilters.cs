@@ -11,6 +11,10 @@ internal static class EngineFilters
     /// <summary>Selects nodes by host name or id. Engines do not know this key.</summary>
     public const string Node = "node";
 
+    /// <summary>Compose changes containers to match a list, so it must not get an incomplete one.</summary>
+    public static bool AreOfCompose(ListFilters filters) =>
+        filters["label"].Any(label => label.StartsWith("com.docker.compose.", StringComparison.Ordinal));
+
     /// <summary>The request's path and query for an engine: without the node filter.</summary>
     /// <param name="change">replaces the values of a key</param>
     public static string TargetOf(

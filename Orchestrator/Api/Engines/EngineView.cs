@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
 using Orchestrator.Model;
 
 namespace Orchestrator.Api.Engines;
@@ -68,7 +69,8 @@ internal sealed record EngineView(
     /// <summary>Calls all engines for a list, and names the unreachable nodes in a header.</summary>
     public async Task<EngineResults<T>> ListAsync<T>(HttpContext http, Func<NodeEngine, Task<T>> call)
     {
-        var results = await CallAllAsync(call, ListPatience, http.RequestAborted);
+        var patience = EngineFilters.AreOfCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListPatience;
+        var results = await CallAllAsync(call, patience, http.RequestAborted);
         if (!results.Missing.IsEmpty)
             http.Response.Headers["X-Swarmnet-Unreachable-Nodes"] =
                 string.Join(',', results.Missing.Select(missing => Uri.EscapeDataString(missing.Engine.Name)));

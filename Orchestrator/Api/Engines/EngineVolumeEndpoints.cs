@@ -38,8 +38,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var (found, missing) = await view.Only(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         // Compose compares these names with its containers' mounts, and recreates a container if they differ.
-        var isCompose = filters["label"].Any(
-            label => label.StartsWith("com.docker.compose.", StringComparison.Ordinal));
+        var isCompose = EngineFilters.AreOfCompose(filters);
         var placed = found.SelectMany(list => list.Value.Field("Volumes").Items()
             .Select(volume => WithNode(isCompose ? volume : Qualified(volume, list.Engine), list.Engine)));
         var lastKnown = missing.SelectMany(node => (node.Engine.Node!.Description.Volumes?.Volumes ?? [])
@@ -106,6 +105,9 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, text);
         results.RequireUnique("volume", text);
+        foreach (var (other, error) in results.Missing)
+            if (other.Node!.Description.Volumes?.Find(text) is not null)
+                throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
         if (results.Found is [var (engine, volume)])
         {
             var name = Uri.EscapeDataString(volume.Text("Name"));

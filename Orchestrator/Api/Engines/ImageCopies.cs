@@ -9,7 +9,8 @@ namespace Orchestrator.Api.Engines;
 internal sealed record EngineImage(NodeEngine Engine, JsonNode Image);
 
 /// <summary>
-/// A tag can name different images on different nodes. For the cluster as one host, it names the newest of them.
+/// A tag can name different images on different nodes. For the cluster as one host, it names the one that was
+/// built or tagged last.
 /// </summary>
 internal static class ImageCopies
 {
@@ -24,9 +25,8 @@ internal static class ImageCopies
     /// <returns>null when no engine has the image</returns>
     public static EngineImage? Newest(IEnumerable<(NodeEngine Engine, JsonNode? Image)> copies) => copies
         .Where(copy => copy.Image is not null).Select(copy => new EngineImage(copy.Engine, copy.Image!))
-        .MaxBy(copy => DateTimeOffset.TryParse(copy.Image.Text("Created"), CultureInfo.InvariantCulture, out var time)
-            ? time
-            : DateTimeOffset.MinValue);
+        .MaxBy(copy => Math.Max(
+            TicksOf(copy.Image.Text("Created")), TicksOf(copy.Image.Field("Metadata").Text("LastTagTime"))));
 
     /// <summary>Gives the target the image, without needing a registry or its credentials where possible.</summary>
     /// <param name="present">the target's image of that name</param>
@@ -74,6 +74,9 @@ internal static class ImageCopies
             return e.Message;
         }
     }
+
+    private static long TicksOf(string time) =>
+        DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var parsed) ? parsed.UtcTicks : 0;
 
     private static string Tagged(string name) =>
         name.Contains('@') || name.LastIndexOf(':') > name.LastIndexOf('/') ? name : $"{name}:latest";

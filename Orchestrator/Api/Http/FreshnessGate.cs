@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Primitives;
+using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Http;
 
@@ -21,7 +22,12 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
     }
 
     private static bool NeedsFreshState(HttpContext http) =>
-        http.GetEndpoint()?.Metadata.GetMetadata<AnswersAlways>() is null && !AllowsStale(http);
+        http.GetEndpoint()?.Metadata.GetMetadata<AnswersAlways>() is null && !AllowsStale(http)
+        && !IsAboutThisHost(http);
+
+    /// <summary>Tools on a task's socket follow this host's containers, which must work without a quorum.</summary>
+    private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own
+        && http.RequiredPermission() is { Verb: Verb.Read, Kind: "event" or "network" };
 
     private static bool AllowsStale(HttpContext http) => http.Argument("consistency") switch
     {

@@ -78,13 +78,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var body = await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto);
-        var network = body;
-        if (string.IsNullOrEmpty(body.Driver) && body.Scope != PredefinedNetworks.SwarmScope && !body.Ingress)
-            // On one engine the default is a bridge. On a cluster, containers of all nodes must be able to join.
-            network = HostEngine(http) is null && body.Scope != PredefinedNetworks.LocalScope
-                ? body with { Attachable = !body.ConfigOnly }
-                : body with { Driver = "bridge" };
+        var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
         if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network) && !IsInCluster(network.Name ?? ""))
         {
             await host.ForwardAsync(
@@ -97,6 +91,20 @@ internal sealed class NetworkEndpoints(ApiContext context)
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
     }
+
+    /// <summary>
+    /// Without a driver, one engine creates a bridge and a cluster an overlay. Compose's containers must be able to
+    /// join theirs.
+    /// </summary>
+    private NetworkCreateDto WithDefaults(HttpContext http, NetworkCreateDto network) =>
+        !string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress
+            ? network
+        : HostEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope
+            ? network with { Driver = "bridge" }
+        : network with
+        {
+            Attachable = network.Attachable || Wire.Texts(network.Labels).ContainsKey("com.docker.compose.project"),
+        };
 
     private async Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct)
     {
