@@ -24,7 +24,7 @@ internal static class ContainerNodes
             ["Name"] = node.Description.Hostname,
             ["Cpus"] = node.Description.Resources.NanoCpus / 1_000_000_000,
             ["Memory"] = node.Description.Resources.MemoryBytes,
-            ["Labels"] = node.Description.EngineLabels.SetItems(node.Spec.Labels).ToJson(),
+            ["Labels"] = PushedImage.WithoutLabels(node.Description.EngineLabels).SetItems(node.Spec.Labels).ToJson(),
         };
         foreach (var (_, bindings) in container.Field("NetworkSettings").Field("Ports").Members())
             foreach (var binding in bindings.Items())
