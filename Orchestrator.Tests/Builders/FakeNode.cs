@@ -17,6 +17,8 @@ internal sealed class FakeNode : ILocalNode
 
     public string? EngineSocket { get; set; }
 
+    public RoutedNetwork? FindNetwork(NetworkId id) => null;
+
     public LocalEngine Engine { get; set; } = new()
     {
         Hostname = "manager1", DaemonVersion = "0.1.0", Runtime = "docker", RuntimeVersion = "28.2.2", Cpus = 2,

@@ -135,6 +135,8 @@ internal sealed class TaskSocketLabTests
         var network = await api.ReadAsync($"/networks/{endpoint["NetworkID"]}");
         Assert.That(((string?)network["Scope"], (string?)network["Driver"], (bool)network["Ingress"]!), Is.EqualTo(("swarm", "overlay", false)));
         Assert.That((string?)network["Id"], Is.EqualTo((string?)task.Json["NetworksAttachments"]![0]!["Network"]!["ID"]));
+        Assert.That((string?)network["IPAM"]!["Config"]![0]!["Subnet"],
+            Is.EqualTo((string?)task.Json["NetworksAttachments"]![0]!["Network"]!["IPAMOptions"]!["Configs"]![0]!["Subnet"]));
         Assert.That((await api.ReadAsync("/networks")).AsArray().Count(one => (string?)one!["Name"] == "tools_default"), Is.EqualTo(1));
         Assert.That((string?)endpoint["IPAddress"], Is.EqualTo(task.AddressesOn("tools_default")[0]));
         await Eventually.Get("both agents in DNS", () => _cluster.Daemon(host).DockerAsync("exec", task.ContainerId, "nslookup", "-type=a", "tasks.tools_agent."),

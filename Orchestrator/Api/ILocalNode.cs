@@ -18,6 +18,9 @@ public interface ILocalNode
     /// <summary>Path of the socket of this host's Docker engine; null on a host without one.</summary>
     string? EngineSocket { get; }
 
+    /// <summary>A network of the cluster as this node knows it, also on a worker; null if it does not.</summary>
+    RoutedNetwork? FindNetwork(NetworkId id);
+
     /// <summary>Makes this host the first manager of a new cluster.</summary>
     /// <remarks>With <see cref="InitCommand.ForceNewCluster"/> the cluster that it is a manager of already goes on with
     /// this manager alone.</remarks>

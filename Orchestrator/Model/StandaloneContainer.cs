@@ -71,3 +71,19 @@ public sealed record UnplacedVolume : IStoreObject
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
+
+/// <summary>
+/// The only row of its table. Every placement of a standalone container updates it, so the log refuses a placement that
+/// was decided without seeing the one before it.
+/// </summary>
+[MessagePackObject]
+public sealed record StandaloneSequence : IStoreObject
+{
+    [Key(0)] public ObjectMeta Meta { get; init; } = new();
+
+    public string Key => "sequence";
+
+    public string? UniqueName => null;
+
+    public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}

@@ -19,6 +19,7 @@ namespace Orchestrator.Model;
 [Union(13, typeof(PlacementRecord))]
 [Union(14, typeof(StandaloneContainer))]
 [Union(15, typeof(UnplacedVolume))]
+[Union(16, typeof(StandaloneSequence))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -52,6 +53,7 @@ public enum Table
     Placements = 13,
     Standalones = 14,
     UnplacedVolumes = 15,
+    StandaloneSequences = 16,
 }
 
 /// <summary>System data of an object.</summary>

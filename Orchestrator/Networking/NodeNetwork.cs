@@ -90,6 +90,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _signal.Set();
     }
 
+    public RoutedNetwork? Find(NetworkId id)
+    {
+        lock (_gate)
+            return _wishes.View.Networks.GetValueOrDefault(id.Value);
+    }
+
     public void Publish(ImmutableArray<PublishedTask> tasks)
     {
         lock (_gate)

@@ -201,6 +201,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) =>
         _membership is { } current ? await current.ReadUseAsync(ct) : [];
 
+    public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
+
     public Task<HostFacts> ExamineAsync(CancellationToken ct) => _facts.ReadAsync(_membership, ct);
 
     /// <summary>Stops this manager, changes its log and starts it again. Once begun it comes to its end.</summary>

@@ -136,6 +136,8 @@ internal sealed class RunningNode : IAsyncDisposable
     /// <inheritdoc cref="Agent.ReadUseAsync"/>
     public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => _agent.ReadUseAsync(ct);
 
+    public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
+
     /// <inheritdoc cref="NodeNetwork.ExamineAsync"/>
     public Task<NetworkFacts?> ExamineNetworksAsync(CancellationToken ct) => _network.ExamineAsync(ct);
 

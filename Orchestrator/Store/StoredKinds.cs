@@ -84,11 +84,14 @@ internal static class StoredKinds
     public static readonly StoredKind<UnplacedVolume> UnplacedVolumes =
         new(Table.UnplacedVolumes, "unplaced volume", Formats.Standalones);
 
+    public static readonly StoredKind<StandaloneSequence> StandaloneSequences =
+        new(Table.StandaloneSequences, "placement sequence", Formats.Standalones);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
-        Containers, PageTokens, Placements, Standalones, UnplacedVolumes,
+        Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences,
     ];
 
     /// <summary>Indexed by table number.</summary>

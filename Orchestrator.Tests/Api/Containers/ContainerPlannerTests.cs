@@ -98,6 +98,16 @@ public sealed class ContainerPlannerTests
     public void A_request_that_cannot_be_met_is_refused_with_the_reason(string fields, string reason) =>
         Assert.That(Refusal(fields), Does.Contain(reason));
 
+    [TestCase(0)]
+    [TestCase(1)]
+    public void A_placement_that_missed_another_managers_is_refused(int earlier)
+    {
+        RunMany(earlier, "");
+        var stale = ContainerPlanner.Reserve(_state, Plan(Request("")));
+        Run("");
+        Assert.That(StateStore.After(_state, Transaction.Of(stale), out _), Is.Null);
+    }
+
     [Test]
     public void A_name_is_unique_in_the_cluster()
     {
@@ -247,7 +257,7 @@ public sealed class ContainerPlannerTests
     private string Run(string fields, string name = "")
     {
         var placed = Plan(Request(fields, name));
-        Apply(Change.Create(placed));
+        Apply(ContainerPlanner.Reserve(_state, placed));
         return placed.NodeId.Value;
     }
 

@@ -19,10 +19,11 @@ internal static class Proposing
     /// <summary>Decides again on the newest state until the decision is accepted.</summary>
     /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>
     public static async Task UntilAcceptedAsync(
-        this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct)
+        this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
+        int attempts = Attempts)
     {
         var subject = "";
-        for (var attempt = 0; attempt < Attempts; attempt++)
+        for (var attempt = 0; attempt < attempts; attempt++)
         {
             ImmutableArray<Change> changes = [.. decide(manager.Store.Current)];
             if (changes.IsEmpty)

@@ -15,6 +15,9 @@ namespace Orchestrator.Api.Containers;
 /// </summary>
 internal sealed class ContainerCreation(HttpContext http, ApiContext context, EngineView view, ContainerRequest request)
 {
+    /// <summary>An attempt fails only when another manager has placed a container.</summary>
+    private const int MaxAttempts = 1000;
+
     private readonly ManagerContext _manager = view.Manager!;
     private readonly string _id = view.Manager!.Ids.Next();
 
@@ -71,17 +74,17 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             surveys.Missing.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
             context.Node.Status.NodeId);
         NodeId node = default;
-        // One at a time, so that concurrent requests see each other's ports, resources and labels.
+        // One at a time: of concurrent placements, the log would accept only one.
         await context.Placing.WaitAsync(ct);
         try
         {
             await _manager.UntilAcceptedAsync(state =>
             {
+                ct.ThrowIfCancellationRequested();
                 var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow());
                 node = reserved.NodeId;
-                // The updates conflict with another manager that places the same volumes.
-                return [Change.Create(reserved), .. UnplacedVolumes(state).Select(volume => Change.Update(volume))];
-            }, CancellationToken.None);
+                return ContainerPlanner.Reserve(state, reserved);
+            }, CancellationToken.None, MaxAttempts);
             return node;
         }
         finally

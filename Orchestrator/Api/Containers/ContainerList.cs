@@ -27,9 +27,13 @@ internal static class ContainerList
         view = view.Only(filters[EngineFilters.Node]);
         if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
             throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
-        var target = EngineFilters.TargetOf(http, filters, key => key == "network"
-            ? filters[key].Select(network => NetworkIds.InCluster(state, network)?.Spec.Name ?? network)
-            : filters[key]);
+        var target = EngineFilters.TargetOf(http, filters, key => filters[key].Select(value => key switch
+        {
+            "network" => NetworkIds.InCluster(state, value)?.Spec.Name ?? value,
+            "name" or "volume" when value.Split('/', 2) is [var node, _] && view.Find(node) is not null =>
+                throw ApiException.Bad($"filter {key}={value}: give the node separately, as --filter node={node}"),
+            _ => value,
+        }));
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
             LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")) switch

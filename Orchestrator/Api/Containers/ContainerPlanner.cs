@@ -63,6 +63,15 @@ internal sealed class ContainerPlanner(
         };
     }
 
+    /// <summary>Stores a planned container, unless another was placed since that state.</summary>
+    public static Change[] Reserve(StateSnapshot state, StandaloneContainer planned) =>
+    [
+        Change.Create(planned),
+        state.All(StoredKinds.StandaloneSequences).Values.FirstOrDefault() is { } sequence
+            ? Change.Update(sequence)
+            : Change.Create(new StandaloneSequence { Meta = planned.Meta }),
+    ];
+
     private static ApiException NoNode(ImmutableArray<string> refusals)
     {
         const int Shown = 10;

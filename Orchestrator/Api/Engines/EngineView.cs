@@ -15,6 +15,9 @@ internal sealed record EngineView(
     /// <summary>The longest that an unreachable node delays a list, with a margin below the promised 2 s.</summary>
     public static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1.8);
 
+    /// <summary>An engine that hangs delays only the first request by the full patience.</summary>
+    private static readonly TimeSpan RecheckPatience = TimeSpan.FromSeconds(1);
+
     [MemberNotNullWhen(true, nameof(Manager))]
     public bool IsCluster => Manager is not null;
 
@@ -52,7 +55,7 @@ internal sealed record EngineView(
             {
                 if (engine.Node is { IsDown: true } && engine != Clients.Local)
                     throw engine.Unreachable("its node is down");
-                await engine.PingAsync(patience, ct);
+                await engine.PingAsync(engine.IsUnresponsive ? RecheckPatience : patience, ct);
                 return (engine, Value: await call(engine), Error: "");
             }
             catch (ApiException e) when (e.Status >= StatusCodes.Status500InternalServerError)
@@ -85,7 +88,7 @@ internal sealed record EngineView(
         where T : class
     {
         var (found, missing) = await CallAllAsync(find, ListPatience, ct);
-        if (found.All(result => result.Value is null) && !missing.IsEmpty)
+        if (found.All(result => result.Value is null) && missing.Any(result => !result.Engine.IsUnresponsive))
             (found, missing) = await (this with { Engines = [.. missing.Select(result => result.Engine)] })
                 .CallAllAsync(find, ListPatience * 2, ct);
         return new(

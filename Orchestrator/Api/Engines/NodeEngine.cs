@@ -32,6 +32,12 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     public string Name => Node?.Description.Hostname ?? "this host";
 
+    /// <summary>It has failed a patient ping, and has not responded to one since.</summary>
+    public bool IsUnresponsive { get; private set; }
+
+    /// <summary>As of the last ping: 2 means BuildKit.</summary>
+    public string BuilderVersion { get; private set; } = "1";
+
     /// <summary>As last listed.</summary>
     public IReadOnlyList<EngineNetwork> KnownNetworks => _networks;
 
@@ -39,16 +45,20 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         new(json.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue(Respond.JsonType));
 
     /// <returns>the newest minor API version that both the engine and swarmnet support</returns>
-    public Task<int> PingAsync(TimeSpan timeout, CancellationToken ct) => WithinAsync(timeout, async limit =>
+    public async Task<int> PingAsync(TimeSpan timeout, CancellationToken ct)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, "http://docker/_ping");
-        using var response = await SendAsync(request, _pool, limit);
-        await response.Content.LoadIntoBufferAsync(limit);
-        return _version = response.Headers.NonValidated.TryGetValues("Api-Version", out var text)
-            && Version.TryParse(text.ToString(), out var version)
-                ? Math.Min(version.Minor, ApiVersions.Newest)
-                : throw Unreachable("the server on its socket is not a Docker engine");
-    }, ct);
+        try
+        {
+            var version = _version = await WithinAsync(timeout, ReadVersionAsync, ct);
+            IsUnresponsive = false;
+            return version;
+        }
+        catch (ApiException)
+        {
+            IsUnresponsive |= timeout > EngineView.ListPatience;
+            throw;
+        }
+    }
 
     public async ValueTask<int> VersionAsync(CancellationToken ct) =>
         _version is > 0 and var known ? known : await PingAsync(PingTimeout, ct);
@@ -140,6 +150,19 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
             // An abandoned stream has no end to wait for.
             MaxResponseDrainSize = 0,
         });
+
+    private async Task<int> ReadVersionAsync(CancellationToken ct)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, "http://docker/_ping");
+        using var response = await SendAsync(request, _pool, ct);
+        await response.Content.LoadIntoBufferAsync(ct);
+        await RequireSuccessAsync(response, ct);
+        var headers = response.Headers.NonValidated;
+        BuilderVersion = headers.TryGetValues("Builder-Version", out var builder) ? builder.ToString() : "1";
+        return headers.TryGetValues("Api-Version", out var text) && Version.TryParse(text.ToString(), out var version)
+            ? Math.Min(version.Minor, ApiVersions.Newest)
+            : throw Unreachable("the server on its socket is not a Docker engine");
+    }
 
     private async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request, HttpMessageInvoker client, CancellationToken ct)

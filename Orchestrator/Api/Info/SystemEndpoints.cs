@@ -29,8 +29,11 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         response.Headers["Builder-Version"] = "1";
         response.Headers["Swarm"] = InfoMapper.PingState(context.Node.Status);
         if (EngineOfTask(http) is { } engine)
+        {
             response.Headers["Api-Version"] =
                 ApiVersions.Text(await engine.PingAsync(NodeEngine.PingTimeout, http.RequestAborted));
+            response.Headers["Builder-Version"] = engine.BuilderVersion;
+        }
         response.ContentType = "text/plain; charset=utf-8";
         var head = HttpMethods.IsHead(http.Request.Method);
         response.ContentLength = head ? 0 : Ok.Length;

@@ -7,28 +7,29 @@ using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
-using Orchestrator.Store;
 
 namespace Orchestrator.Api.Networks;
 
 /// <summary>The networks of one engine, as a node of Docker's Swarm mode shows them.</summary>
 internal static class HostNetworks
 {
-    /// <param name="state">null on a worker, which shows only the cluster's networks that it has</param>
-    public static async Task ListAsync(HttpContext http, NodeEngine engine, StateSnapshot? state)
+    /// <summary>A worker shows only those of the cluster's networks that it has.</summary>
+    public static async Task ListAsync(HttpContext http, ApiContext context, NodeEngine engine)
     {
+        var state = context.Manager?.Store.Current;
         var listed = (await engine.GetAsync("/networks", http.RequestAborted, http.Version())).Items()
             .Where(network => state is null || EngineNetwork.Read(network).ClusterId.Length == 0)
-            .Select(network => ToClient(network).Deserialize(WireJson.Default.NetworkDto)!);
+            .Select(network => ToClient(network, context.Node).Deserialize(WireJson.Default.NetworkDto)!);
         IReadOnlyList<NetworkDto> list = [.. NetworkList.Filter(state, listed, http)];
         await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
     }
 
-    public static async Task InspectAsync(HttpContext http, NodeEngine engine)
+    public static async Task InspectAsync(HttpContext http, ApiContext context, NodeEngine engine)
     {
         var (text, scope, ct) = (http.RouteText("id"), http.Argument("scope"), http.RequestAborted);
         var id = (await engine.ListNetworksAsync(ct)).FirstOrDefault(network => network.IsNamed(text))?.Id ?? text;
-        var found = ToClient(await engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", ct, http.Version()));
+        var found = ToClient(
+            await engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", ct, http.Version()), context.Node);
         await EngineJson.RespondAsync(http, scope.Length == 0 || scope == found.Text("Scope")
             ? found
             : throw ApiException.Missing($"network {text} not found in the scope {scope}"));
@@ -46,17 +47,26 @@ internal static class HostNetworks
         await container.Engine.ForwardAsync(http, $"/networks/{Uri.EscapeDataString(network)}/{action}", body);
     }
 
-    private static JsonNode ToClient(JsonNode network)
+    private static JsonNode ToClient(JsonNode network, ILocalNode node)
     {
         if (EngineNetwork.Read(network) is not { ClusterId.Length: > 0 } ours)
             return network;
         (network["Id"], network["Scope"]) = (ours.ClusterId, PredefinedNetworks.SwarmScope);
-        network["Ingress"] = ours.Name == "ingress";
+        var routed = node.FindNetwork(new NetworkId(ours.ClusterId));
+        (network["Ingress"], network["Attachable"]) = (routed?.Ingress ?? false, routed?.Attachable ?? false);
         network["Labels"] = network.Map("Labels").RemoveRange([LabelNames.ClusterId, LabelNames.NetworkId]).ToJson();
         if (network.Text("Driver") == "swarmnet")
         {
             network["Driver"] = NetworkSpec.Overlay;
-            network["IPAM"] = new JsonObject { ["Driver"] = "default", ["Config"] = new JsonArray() };
+            network["Internal"] = routed?.Internal ?? false;
+            (string? Subnet, string? Gateway)[] pools =
+                [(routed?.Subnet, routed?.Gateway), (routed?.Subnet6, routed?.Gateway6)];
+            network["IPAM"] = new JsonObject
+            {
+                ["Driver"] = "default",
+                ["Config"] = pools.Where(pool => !string.IsNullOrEmpty(pool.Subnet))
+                    .Select(pool => new JsonObject { ["Subnet"] = pool.Subnet, ["Gateway"] = pool.Gateway }).ToJson(),
+            };
         }
         return network;
     }

@@ -33,7 +33,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         if (HostEngine(http) is { } host)
         {
-            await HostNetworks.ListAsync(http, host, context.Manager?.Store.Current);
+            await HostNetworks.ListAsync(http, context, host);
             return;
         }
         var local = context.Node.Networks is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
@@ -48,7 +48,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (HostEngine(http) is { } host && !IsInCluster(name)
             && (context.Manager is null || scope != PredefinedNetworks.SwarmScope))
         {
-            await HostNetworks.InspectAsync(http, host);
+            await HostNetworks.InspectAsync(http, context, host);
             return;
         }
         var network = PredefinedNetworks.Find(name, scope)
@@ -79,6 +79,9 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
+        if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
+            throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
+                + "or use an overlay network");
         if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network) && !IsInCluster(network.Name ?? ""))
         {
             await host.ForwardAsync(
