@@ -13,6 +13,9 @@ namespace Orchestrator.Tests.Integration;
 [NonParallelizable]
 public sealed class PushedImageLabTests
 {
+    /// <summary>The free space of the machine that runs the tests must not start a collection.</summary>
+    private const string DefaultSettings = """{"image-gc-free-disk":"0"}""";
+
     private static readonly int[] Hosts = [1, 2, 3];
 
     private readonly string _settings = Path.GetTempFileName();
@@ -22,8 +25,9 @@ public sealed class PushedImageLabTests
     [OneTimeSetUp]
     public async Task UpAsync()
     {
-        await File.WriteAllTextAsync(_settings, "{}");
+        await File.WriteAllTextAsync(_settings, DefaultSettings);
         _cluster = await LabCluster.StartAsync(Client.Swarmnet, 3, arguments: ["--config", _settings]);
+        await RunAsync("swarm", "update", "--down-after", "5m"); // a slow restart must not replace the node's tasks
         _base = Layer("busybox", await File.ReadAllBytesAsync("/bin/busybox"));
         var engine = Path.Combine(_cluster.Manager.Scratch, "engine.json");
         await File.WriteAllTextAsync(engine, """{"features":{"containerd-snapshotter":true}}""");
@@ -47,7 +51,7 @@ public sealed class PushedImageLabTests
             await RunAsync(["service", "rm", .. services]);
         await Eventually.Get("no containers", () => OnEachHostAsync("ps", "-aq"), found => found.Length == 0);
         await Eventually.Get(
-            "no pushed images", async () => await RunAsync("image", "prune", "-f") + await RunAsync("image", "ls", "-q"),
+            "no pushed images", async () => await TryPruneAsync() + await RunAsync("image", "ls", "-q"),
             output => output.Length == 0);
     }
 
@@ -87,9 +91,11 @@ public sealed class PushedImageLabTests
     public async Task A_task_whose_image_was_removed_from_every_engine_is_rejected()
     {
         var pushed = (await _cluster.PushAsync(Legacy("lost:1", _base), "--node", "host2")).Succeeded();
-        await _cluster.Lab.DockerAsync(2, "rmi", "lost:1", PushedReference.InEngine(pushed));
         // Docker's own client pins the pushed image too.
-        (await _cluster.Manager.DockerAsync("service", "create", "-d", "--name", "web", "--constraint", "node.hostname==host2", "lost:1")).Succeeded();
+        (await _cluster.Manager.DockerAsync(
+            "service", "create", "-d", "--name", "web", "--replicas", "0", "--constraint", "node.hostname==host2", "lost:1")).Succeeded();
+        await _cluster.Lab.DockerAsync(2, "rmi", "lost:1", PushedReference.InEngine(pushed));
+        await RunAsync("service", "scale", "-d", "web=1");
         await Eventually.Get(
             "a rejected task", () => RunAsync("service", "ps", "--no-trunc", "web"),
             tasks => tasks.Contains("no other node has it: push it again", StringComparison.Ordinal));
@@ -159,7 +165,7 @@ public sealed class PushedImageLabTests
         await Eventually.Get(
             "the earlier images", async () =>
             {
-                await RunAsync("image", "prune", "-f");
+                await TryPruneAsync();
                 return await OnEachHostAsync("images", "-q");
             },
             images => images.SequenceEqual(before));
@@ -176,7 +182,9 @@ public sealed class PushedImageLabTests
         try
         {
             await RestartAsync(2, """{"min-free-disk":"100%"}""", agesImages: true);
-            await Eventually.Get("only the needed image", () => RunAsync("image", "ls", "-q"), images => images == needed);
+            // If the first collection fails, the leader repeats it only after a minute.
+            await Eventually.Get(
+                "only the needed image", () => RunAsync("image", "ls", "-q"), images => images == needed, 3 * Eventually.Patience);
             Assert.That((await _cluster.RunAsync("node", "ls")).Errors, Does.Contain("host2: the disk is full"));
             Assert.That((await _cluster.RunAsync("doctor")).All, Does.Contain("the disk of node host2 is full"));
             Assert.That((await _cluster.Daemon(2).SwarmnetAsync("doctor")).All, Does.Contain("the disk of this node is full"));
@@ -200,7 +208,7 @@ public sealed class PushedImageLabTests
 
     private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private async Task RestartAsync(int host, string settings = "{}", bool agesImages = false)
+    private async Task RestartAsync(int host, string settings = DefaultSettings, bool agesImages = false)
     {
         var daemon = _cluster.Daemon(host);
         await daemon.TerminateAsync();
@@ -215,6 +223,14 @@ public sealed class PushedImageLabTests
         await Eventually.Get(
             $"host{host} serving images", () => _cluster.RunAsync("image", "prune", "-f", "--older-than", "1000000h", "--node", $"host{host}"),
             result => result.ExitCode == 0 && !result.Errors.Contains("skipped", StringComparison.Ordinal));
+        await _cluster.WaitEngineAsync(host, answers: true);
+    }
+
+    /// <returns>empty if nothing was left to remove; pruning can fail while a container is being removed</returns>
+    private async Task<string> TryPruneAsync()
+    {
+        var result = await _cluster.RunAsync("image", "prune", "-f");
+        return result.ExitCode == 0 ? result.Succeeded() : $"prune failed: {result.All}";
     }
 
     /// <param name="announced">if it exceeds the body, the connection is closed without waiting for a response</param>
@@ -260,7 +276,7 @@ public sealed class PushedImageLabTests
             var pids = ids.IsEmpty ? [] : Lines(await _cluster.Lab.DockerAsync(host, ["inspect", "-f", "{{.State.Pid}}", .. ids]));
             return await Task.WhenAll(pids.Select(pid => File.ReadAllTextAsync($"/proc/{pid}/root/version")));
         }
-        catch (Exception e) when (e is IOException or InvalidOperationException)
+        catch (Exception e) when (e is IOException or InvalidOperationException or UnauthorizedAccessException)
         {
             return ["(changing)"];
         }
