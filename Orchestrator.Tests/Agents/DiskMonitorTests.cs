@@ -47,6 +47,13 @@ public sealed class DiskMonitorTests
     }
 
     [Test]
+    public void An_inode_count_beyond_the_range_of_a_long_is_no_shortage()
+    {
+        _space = new DiskSpace(100 * GiB, 90 * GiB, 5_000_000, -1);
+        Assert.That(Monitor().Measure(), Is.EqualTo(new DiskCondition()));
+    }
+
+    [Test]
     public void A_directory_that_cannot_be_measured_is_not_full() =>
         Assert.That(Monitor().Measure(), Is.EqualTo(new DiskCondition()));
 

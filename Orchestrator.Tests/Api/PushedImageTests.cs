@@ -1,3 +1,7 @@
+using System.Collections.Concurrent;
+using System.IO.Pipelines;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Api;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Services;
@@ -5,6 +9,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Registries;
 using Orchestrator.Security;
+using Orchestrator.Serialization;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -139,6 +144,141 @@ public sealed class PushedImageTests
         Assert.That(Resolve("nginx:1"), Is.Null);
     }
 
+    [Test]
+    public async Task The_manager_pins_a_pushed_tag_and_an_unchanged_update_keeps_the_template()
+    {
+        await using var host = await ApiHost.StartManagerAsync();
+        var copy = Copy(First, 20) with { Signature = TagSignature.Sign(host.State.Cluster, First, 20) };
+        await host.ApplyAsync(Change.Create(AddNode("a", copy) with { Meta = ApiHost.Now() }));
+        await host.PostAsync("/services/create", Body("app:1"));
+        var created = Web();
+        Assert.That(created.Spec.Template.Container.Image, Is.EqualTo(First));
+
+        var planned = ServiceWrites.PlanUpdate(host.Context.Manager!, created, WithImage(created.Spec, "app:1")).Service;
+        Assert.That(planned.TemplateRevision, Is.EqualTo(created.TemplateRevision));
+        Assert.That((await UpdateAsync("app:1")).TemplateRevision, Is.EqualTo(created.TemplateRevision));
+        Assert.That((await UpdateAsync("nginx:1")).Spec.Template.Container.Image, Is.EqualTo("nginx:1"));
+        Assert.That((await UpdateAsync("app:1")).Spec.Template.Container.Image, Is.EqualTo(First));
+
+        static string Body(string image) => $$"""{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} } }""";
+
+        Service Web() => host.State.ServiceNamed("web")!;
+
+        async Task<Service> UpdateAsync(string image)
+        {
+            var answer = await host.PostAsync($"/services/web/update?version={Web().Meta.Version}", Body(image));
+            Assert.That(answer.Status, Is.EqualTo(200), answer.Body);
+            return Web();
+        }
+    }
+
+    [Test]
+    public void A_push_does_not_change_a_service_that_already_has_the_unpinned_tag()
+    {
+        AddNode("a", Copy(First, 10));
+        var service = AddService("app:1", 1);
+        var spec = _plane.State.Service(service)!.Spec;
+        Assert.That(ImageCatalog.Pin(_plane.State, spec, spec), Is.SameAs(spec));
+    }
+
+    [Test]
+    public async Task Pushing_is_refused_while_a_manager_is_older([Values("plan", "push")] string route)
+    {
+        await using var host = await ApiHost.StartAsync();
+        await host.AsManagerAsync(isOlder: true);
+        Assert.That((await host.PostAsync($"/swarmnet/v1/images/{route}", "{}")).Message, Does.StartWith("image pushes are not available yet"));
+    }
+
+    [Test]
+    public void A_global_rollout_passes_a_full_node_and_updates_it_after_its_recovery([Values("a", "b")] string full)
+    {
+        AddNode("a");
+        AddNode("b");
+        var service = _plane.AddService("web", 0, spec => spec with { Mode = new() { Kind = ModeKind.Global } });
+        _plane.Converge();
+        ChangeLabels(full, labels => labels.Add(LabelNames.DiskFull, "no space"));
+        _plane.UpdateService(service, spec => WithImage(spec, "app:2"));
+        _plane.Converge();
+        Assert.That(Images(), Is.EquivalentTo(new[] { "app:1", "app:2" }));
+        ChangeLabels(full, labels => labels.Remove(LabelNames.DiskFull));
+        _plane.Converge();
+        Assert.That(Images(), Is.EqualTo(new[] { "app:2", "app:2" }));
+
+        string[] Images() => [.. _plane.Running(service).Select(task => _plane.State.SpecOf(task).Template.Container.Image)];
+    }
+
+    [Test]
+    public void A_global_job_does_not_wait_for_a_full_node()
+    {
+        AddNode("a");
+        AddNode("b");
+        ChangeLabels("a", labels => labels.Add(LabelNames.DiskFull, "no space"));
+        var job = _plane.AddService("job", 0, spec => spec with { Mode = new() { Kind = ModeKind.GlobalJob } });
+        _plane.Settle();
+        Assert.That(_plane.Wanted(job).Select(task => task.OnlyNode), Is.EqualTo(new[] { new NodeId("b") }));
+    }
+
+    [Test]
+    public Task Nodes_that_never_reply_do_not_starve_the_collection_of_others()
+    {
+        foreach (var name in Enumerable.Range(0, 13).Select(number => $"n{number}"))
+        {
+            AddNode(name);
+            ChangeLabels(name, labels => labels.Add(LabelNames.DiskPressure, "low"));
+        }
+        return WithLoopAsync((nodes, time) => Eventually.True("a request to each node", () =>
+        {
+            time.Advance(TimeSpan.FromMinutes(10));
+            return nodes.Opened.DistinctBy(opened => opened.Node).Count() == 13;
+        }));
+    }
+
+    [Test]
+    public Task A_copy_that_no_task_needs_is_cancelled()
+    {
+        AddNode("a", Copy(First, 10));
+        AddNode("b");
+        var service = AddService(First, 2);
+        return WithLoopAsync(async (nodes, time) =>
+        {
+            await Eventually.True("the export request", () => !nodes.Opened.IsEmpty);
+            _plane.Scale(service, 0);
+            _plane.Settle();
+            await Eventually.True("the end of the export", () =>
+            {
+                time.Advance(TimeSpan.FromMilliseconds(100)); // too slowly to reach the export's timeout
+                return nodes.Opened.First().Stream.Disposed.IsCompleted;
+            });
+        });
+    }
+
+    [TestCase(false, 15)]
+    [TestCase(true, 2)]
+    public async Task A_copy_ends_when_its_source_stalls(bool replies, int minutes)
+    {
+        var (source, time) = (ImageCatalog.CopiesOn(AddNode("a", Copy(First, 10))).Single(), new FakeTimeProvider());
+        var nodes = new StalledNodes(replies);
+        var copying = new NodeImages(nodes, time).CopyAsync(source, new NodeId("b"), new() { Operation = ImageOperation.Import }, default);
+        time.Advance(TimeSpan.FromMinutes(minutes)); // the streams complete synchronously up to the stall
+        Assert.That((await copying.WaitAsync(Eventually.Patience)).Error, Does.Contain($"the source sent nothing for {minutes} minutes"));
+    }
+
+    private async Task WithLoopAsync(Func<StalledNodes, FakeTimeProvider, Task> test)
+    {
+        var (nodes, time) = (new StalledNodes(replies: false), new FakeTimeProvider());
+        using var stop = new CancellationTokenSource();
+        var loop = new ImageLoop(_plane.Store, new StoreProposer(_plane.Store), nodes, time, NullLogger.Instance).RunAsync(stop.Token);
+        try
+        {
+            await test(nodes, time);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     private PushedImage Copy(string reference, long taggedAt) =>
         new(reference, taggedAt, 1, new Platform()) { Signature = TagSignature.Sign(_plane.State.Cluster, reference, taggedAt) };
 
@@ -170,4 +310,29 @@ public sealed class PushedImageTests
         {
             Description = node.Description with { EngineLabels = change(node.Description.EngineLabels) },
         });
+
+    /// <summary>Nodes that send at most their first reply. Only a probe's stream ends.</summary>
+    private sealed class StalledNodes(bool replies) : INodeStreams
+    {
+        public ConcurrentQueue<(NodeId Node, NodeStream Stream)> Opened { get; } = new();
+
+        public async Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct)
+        {
+            var pipe = new Pipe();
+            await using var agent = new NodeStream(pipe.Writer.AsStream(leaveOpen: true));
+            if (replies)
+                await FrameStream.WriteFrameAsync(agent, new ImageReply(), ct);
+            if (request is ImageStreamRequest { Operation: ImageOperation.Probe })
+                await agent.CompleteWritesAsync(ct);
+            var stream = new NodeStream(new SplitStream(pipe.Reader.AsStream()));
+            Opened.Enqueue((node, stream));
+            return stream;
+        }
+    }
+
+    private sealed class SplitStream(Stream input) : MemoryStream
+    {
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            input.ReadAsync(buffer, cancellationToken);
+    }
 }

@@ -1,5 +1,6 @@
 using MessagePack;
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Model;
 
@@ -36,7 +37,10 @@ public sealed record Node : IStoreObject
     public bool IsDown => Status.State == NodeState.Down;
 
     /// <summary>It may be given new tasks.</summary>
-    public bool TakesTasks =>
+    public bool TakesTasks => IsAvailable && !Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
+
+    /// <summary>It is ready and active, and its runtime works.</summary>
+    public bool IsAvailable =>
         IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };

@@ -75,7 +75,7 @@ internal static class NodeFitness
 
     private static bool IsGlobal(ServiceTask task) => task is { OnlyNode: not null, Run: 0 };
 
-    /// <summary>Its only node takes no other task now: it is paused, does not answer, or is gone.</summary>
+    /// <summary>Its only node takes no other task now: it is paused, full, unreachable or gone.</summary>
     public static bool IsHeld(StateSnapshot state, ServiceTask task) =>
         task.OnlyNode is { } only && !(state.Node(only) is { } node && node.TakesTasks);
 }

@@ -190,7 +190,7 @@ internal static class NodeFilters
         return null;
     }
 
-    private static bool IsReady(SpecialNodes group, Candidate candidate) => candidate.Node.TakesTasks;
+    private static bool IsReady(SpecialNodes group, Candidate candidate) => candidate.Node.IsAvailable;
 
     private static bool HasDiskSpace(SpecialNodes group, Candidate candidate) =>
         !candidate.Node.Description.EngineLabels.ContainsKey(LabelNames.DiskFull);

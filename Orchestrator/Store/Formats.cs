@@ -43,6 +43,9 @@ public static class Formats
     /// <summary>Standalone containers, and volumes that wait for their first one.</summary>
     public const int Standalones = 11;
 
+    /// <summary>An older manager would resolve a pushed tag in a registry.</summary>
+    public const int PushedImages = Standalones;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {

@@ -51,7 +51,8 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
             if (space.FreeBytes < bytes * margin)
                 return $"free space at {directory} fell below {Amounts.OfBytes(bytes)}";
             var inodes = Math.Min(FullInodes, space.TotalInodes / 100) * inodeFactor;
-            if (inodes > 0 && space.FreeInodes < inodes * margin)
+            // A file system without an inode limit may report an unsigned count that is negative as a long.
+            if (inodes > 0 && space.FreeInodes >= 0 && space.FreeInodes < inodes * margin)
                 return $"free inodes at {directory} fell below {inodes}";
         }
         return "";

@@ -60,6 +60,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     private async Task PlanAsync(HttpContext http)
     {
         var manager = context.RequireManager();
+        ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = RequirePushed(request.Image);
         if (request.Layers is not { Count: <= ImageConfig.MaxLayers } layers
@@ -86,6 +87,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     private async Task PushAsync(HttpContext http)
     {
         var (manager, ct) = (context.RequireManager(), http.RequestAborted);
+        ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         LongBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
         var node = Lookups.Node(manager.Store.Current, http.Argument("node"));

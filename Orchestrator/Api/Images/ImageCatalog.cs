@@ -45,6 +45,18 @@ internal static class ImageCatalog
             state, Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
     }
 
+    /// <summary>Pins a pushed tag that the client left unresolved, which nodes would pull from a registry.</summary>
+    /// <param name="stored">null for a new service; its image stays as it is if the spec repeats it</param>
+    public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
+    {
+        var container = spec.Template.Container;
+        if (container.Image == stored?.Template.Container.Image || !ImageName.TryParse(container.Image, out var name)
+            || name.Digest.Length > 0 || Resolve(state, name) is not { } latest)
+            return spec;
+        container = container with { Image = name.PinnedTo(latest.Name.Digest) };
+        return spec with { Template = spec.Template with { Container = container } };
+    }
+
     /// <summary>Describes a pushed image as a registry would; null if the name was not pushed.</summary>
     public static RegistryImage? Find(StateSnapshot state, ImageName name) => Resolve(state, name) is { } copy
         ? new RegistryImage("application/vnd.oci.image.config.v1+json", copy.Name.Digest, copy.Image.Size)

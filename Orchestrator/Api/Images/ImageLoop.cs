@@ -28,20 +28,26 @@ internal sealed partial class ImageLoop(
 
     public async Task RunAsync(CancellationToken ct)
     {
-        // A finished job stays for a pause, so that it is not repeated at once. Its result is its end's timestamp.
-        var jobs = new Dictionary<Job, Task<long>>();
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        // A finished job stays while it is wanted or pauses, so that it is not repeated at once or out of turn.
+        var jobs = new Dictionary<Job, Attempt>();
         try
         {
             while (true)
             {
-                foreach (var (job, work) in jobs)
-                    if (work.IsCompleted && time.GetElapsedTime(await work) >= job.Pause)
-                        jobs.Remove(job);
                 var state = store.Current;
-                foreach (var job in JobsOf(state).Where(job => !jobs.ContainsKey(job)))
-                    if (jobs.Count(other => !other.Value.IsCompleted && other.Key.IsCopy == job.IsCopy) < MaxJobsOfKind)
-                        jobs[job] = RunJobAsync(job, stop.Token);
+                var wanted = JobsOf(state).ToHashSet();
+                foreach (var (job, attempt) in jobs)
+                {
+                    if (attempt.Work.IsCompleted)
+                        await attempt.Work; // an unexpected failure ends the loop
+                    if (wanted.Contains(job))
+                        continue;
+                    if (IsDue(job, attempt))
+                        jobs.Remove(job);
+                    else if (job.IsCopy)
+                        attempt.Unneeded.TrySetResult();
+                }
+                StartDue(jobs, wanted, ct);
                 if (jobs.Count == 0)
                     await store.WatchAsync(state.Index, ct).FirstAsync(ct);
                 await Task.Delay(ScanInterval, time, ct);
@@ -49,19 +55,51 @@ internal sealed partial class ImageLoop(
         }
         finally
         {
-            await stop.CancelAsync();
-            await Task.WhenAll(jobs.Values.Cast<Task>()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var attempt in jobs.Values)
+                attempt.Unneeded.TrySetResult();
+            await Task.WhenAll(jobs.Values.Select(Task (attempt) => attempt.Work))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    /// <summary>Jobs that have not run yet go first, then those that ended longest ago.</summary>
+    private void StartDue(Dictionary<Job, Attempt> jobs, HashSet<Job> wanted, CancellationToken ct)
+    {
+        foreach (var kind in wanted.GroupBy(job => job.IsCopy))
+        {
+            var running = jobs.Count(pair => pair.Key.IsCopy == kind.Key && !pair.Value.Work.IsCompleted);
+            var due = kind.Where(job => !jobs.TryGetValue(job, out var last) || IsDue(job, last))
+                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxJobsOfKind - running).ToList();
+            foreach (var job in due)
+            {
+                var attempt = jobs[job] = new Attempt();
+                attempt.Work = RunJobAsync(job, attempt, ct);
+            }
+        }
+    }
+
+    private bool IsDue(Job job, Attempt last) =>
+        last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.Pause;
 
     private static IEnumerable<Job> JobsOf(StateSnapshot state) =>
         ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image))
             .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
 
-    private async Task<long> RunJobAsync(Job job, CancellationToken ct)
+    private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
     {
-        await (job.IsCopy ? CopyAsync(job.Node, job.Image, ct) : CollectAsync(job.Node, ct));
-        return time.GetTimestamp();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var work = job.IsCopy ? CopyAsync(job.Node, job.Image, stop.Token) : CollectAsync(job.Node, stop.Token);
+        if (await Task.WhenAny(work, attempt.Unneeded.Task) != work)
+            await stop.CancelAsync();
+        try
+        {
+            await work;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The job is no longer needed, or the loop is ending.
+        }
+        attempt.EndedAt = time.GetTimestamp();
     }
 
     private async Task CopyAsync(NodeId target, string image, CancellationToken ct)
@@ -125,6 +163,16 @@ internal sealed partial class ImageLoop(
 
     [LoggerMessage(LogLevel.Warning, "cannot remove unneeded images on node {Node}: {Error}")]
     private static partial void LogNotCollected(ILogger log, string node, string error);
+
+    private sealed class Attempt
+    {
+        public TaskCompletionSource Unneeded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Work { get; set; } = Task.CompletedTask;
+
+        /// <summary>A timestamp, valid once the work has completed.</summary>
+        public long EndedAt { get; set; }
+    }
 
     /// <param name="Image">to copy to the node; empty to collect the node's garbage</param>
     private sealed record Job(NodeId Node, string Image)

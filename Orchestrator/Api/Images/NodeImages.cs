@@ -6,6 +6,12 @@ namespace Orchestrator.Api.Images;
 /// <summary>A manager's image requests to nodes. A failure is returned as <see cref="ImageReply.Error"/>.</summary>
 internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
 {
+    private const int RelayBufferBytes = 80 * 1024;
+
+    /// <summary>A source runs one export at a time, and saves the whole image before it replies.</summary>
+    private static readonly TimeSpan ExportTimeout = TimeSpan.FromMinutes(15);
+
+    private static readonly TimeSpan SourceStallTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromHours(1);
 
@@ -45,7 +51,7 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
             TransferTimeout,
             async (stream, token) =>
             {
-                var export = await ReadReplyAsync(stream, token);
+                var export = await WithinAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
                 if (export.Error.Length > 0)
                     return export;
                 var probe = omitsLayers
@@ -56,9 +62,34 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
                     return probe;
                 await FrameStream.WriteFrameAsync(stream, probe, token);
                 await stream.CompleteWritesAsync(token);
-                return await ImportAsync(target, import, stream, token);
+                return await CallAsync(
+                    target, import, TransferTimeout, (receiver, limit) => ForwardAsync(stream, receiver, limit), token);
             },
             ct);
+    }
+
+    private async Task<ImageReply> ForwardAsync(NodeStream source, NodeStream target, CancellationToken ct)
+    {
+        var buffer = new byte[RelayBufferBytes];
+        while (await WithinAsync(SourceStallTimeout, limit => source.ReadAsync(buffer, limit).AsTask(), ct)
+            is > 0 and var count)
+            await target.WriteAsync(buffer.AsMemory(0, count), ct);
+        return await ReadLastReplyAsync(target, ct);
+    }
+
+    /// <exception cref="IOException">the read took longer</exception>
+    private async Task<T> WithinAsync<T>(TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
+    {
+        using var timeout = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        try
+        {
+            return await read(either.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new IOException($"the source sent nothing for {limit.TotalMinutes:0} minutes");
+        }
     }
 
     private async Task<ImageReply> CallAsync(

@@ -1,6 +1,7 @@
 using Orchestrator.Allocation;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Images;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -41,7 +42,7 @@ internal static class ServiceWrites
         if (spec.Name.Length == 0)
             spec = spec with { Name = ServiceNames.Of(id.Value) };
         SpecValidator.Check(spec);
-        spec = JobSchedule.WithMeaning(spec, stored: null);
+        spec = ImageCatalog.Pin(manager.Store.Current, JobSchedule.WithMeaning(spec, stored: null), stored: null);
         RequireLevel(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
@@ -98,7 +99,7 @@ internal static class ServiceWrites
         var stored = Lookups.Service(manager.Store.Current, target.Name).Spec;
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
         RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
-        return ReplaceAsync(manager, target, (_, old) => Changed(old, spec) with
+        return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec) with
         {
             RegistryAuth = authOf(old),
         }, UpdateState.Updating, Revisions.InProgress, ct);
@@ -138,7 +139,8 @@ internal static class ServiceWrites
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
         RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
         var state = manager.Store.Current;
-        var changes = Following(state, old, Changed(old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
+        var changes = Following(
+            state, old, Changed(state, old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
             ?? throw ApiException.Unavailable($"{refusal?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);
@@ -185,13 +187,14 @@ internal static class ServiceWrites
     public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Service(state, name))], ct);
 
-    private static Service Changed(Service old, ServiceSpec spec)
+    private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec)
     {
         var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
         if (name != old.Spec.Name)
             throw ApiException.NotImplemented("renaming services is not supported");
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
+        spec = ImageCatalog.Pin(state, spec, old.Spec);
         return old with { Spec = JobSchedule.WithMeaning(spec, old.Spec) with { Name = name } };
     }
 

@@ -8,11 +8,16 @@ namespace Orchestrator.Runtime.Docker;
 /// <summary>The engine's calls for stored images.</summary>
 internal sealed class ImageCalls(EngineClient client, TimeProvider time)
 {
+    private const int SaveBufferBytes = 80 * 1024;
+
     /// <summary>Listing and removing images wait for the disk.</summary>
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>A transfer without progress for this long is abandoned.</summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>An engine may write a whole archive to its own disk before it sends the first byte.</summary>
+    private static readonly TimeSpan SaveStartTimeout = TimeSpan.FromMinutes(10);
 
     /// <returns>null if there is no such image</returns>
     public async Task<ImageInspectResponse?> FindAsync(string name, CancellationToken ct)
@@ -60,13 +65,31 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
         }
     }
 
-    public Task SaveAsync(string name, Stream target, CancellationToken ct) => client.AskAsync(
-        async (docker, token) =>
+    /// <exception cref="IOException">the engine stalled</exception>
+    public async Task SaveAsync(string name, Stream target, CancellationToken ct)
+    {
+        using var stall = new CancellationTokenSource(SaveStartTimeout, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        try
         {
-            await using var archive = await docker.Images.SaveImageAsync(name, token);
-            await archive.CopyToAsync(target, token);
-        },
-        Timeout.InfiniteTimeSpan, ct);
+            await client.AskAsync(
+                async (docker, token) =>
+                {
+                    await using var archive = await docker.Images.SaveImageAsync(name, token);
+                    var buffer = new byte[SaveBufferBytes];
+                    while (await archive.ReadAsync(buffer, token) is > 0 and var count)
+                    {
+                        stall.CancelAfter(StallTimeout);
+                        await target.WriteAsync(buffer.AsMemory(0, count), token);
+                    }
+                },
+                Timeout.InfiniteTimeSpan, ended.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new IOException("the engine stalled while it exported the image");
+        }
+    }
 
     /// <summary>The engine verifies each layer against the configuration.</summary>
     /// <returns>why the engine refused the image; empty if it did not</returns>

@@ -21,6 +21,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     private readonly ImageLedger _ledger = new(ledgerPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 
+    /// <summary>How to record the images that arrived but could not be inspected, by name.</summary>
+    private readonly ConcurrentDictionary<string, Action<ImageInspectResponse>> _unrecorded =
+        new(StringComparer.Ordinal);
+
     /// <summary>Serializes the changes to the tags of one repository.</summary>
     private readonly KeyedGate _repositories = new();
 
@@ -82,17 +86,26 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             await _engine.RemoveAsync(name, ct);
             return header.OmittedLayers > 0 ? false : throw Refused($"the engine refused the image: {refusal}");
         }
-        var stored = await _engine.FindAsync(name, ct) ?? throw Refused("the engine did not store the image");
-        var platform = header.Config.Platform;
-        await RecordAsync(
-            new LedgerEntry(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
-            {
-                TaggedAt = request.TaggedAt, Signature = request.Signature, Size = stored.Size,
-                Os = platform.Os, Architecture = platform.Architecture,
-            },
-            ct);
+        try
+        {
+            var stored = await _engine.FindAsync(name, ct) ?? throw Refused("the engine did not store the image");
+            await RecordAsync(EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException)
+        {
+            // The push has failed, so this version does not take the tag.
+            _unrecorded[name] = stored => _ledger.Update(all =>
+                all.Any(entry => entry.Name == name) ? all : all.Add(EntryOf(stored)));
+            throw;
+        }
         _rejections.TryRemove(name, out _);
         return true;
+
+        LedgerEntry EntryOf(ImageInspectResponse stored) =>
+            new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
+            {
+                Size = stored.Size, Os = header.Config.Platform.Os, Architecture = header.Config.Platform.Architecture,
+            };
     }
 
     public async Task<ImageExport> ExportAsync(string image, Stream scratch, CancellationToken ct)
@@ -149,7 +162,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     internal void NoteEngine(SystemInfoResponse info)
     {
         _usesContainerd = (info.DriverStatus ?? []).Any(pair => pair.Contains("io.containerd.snapshotter.v1"));
-        string[] directories = [info.DockerRootDir ?? "", _usesContainerd ? SystemContainerd : ""];
+        // An engine's own containerd stores below the engine's root. An API before 1.46 does not name the socket.
+        var isSystem = info.Containerd?.Address
+            is null or "/run/containerd/containerd.sock" or "/var/run/containerd/containerd.sock";
+        string[] directories = [info.DockerRootDir ?? "", _usesContainerd && isSystem ? SystemContainerd : ""];
         Directories = [.. directories.Where(path => path.Length > 0)];
     }
 
@@ -157,6 +173,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     internal async Task<IList<ImagesListResponse>> ReconcileAsync(
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
+        await RecordLateAsync(ct);
         var before = _ledger.Entries; // later entries may be newer than the list
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
@@ -187,12 +204,40 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             return await pull();
         var before = images.Select(listed => listed.ID).ToHashSet(StringComparer.Ordinal);
         var refusal = await pull();
-        if (refusal.Length == 0 && await _engine.FindAsync(name, ct) is { } pulled && pulled.ID != previous)
-            _ledger.Update(all => before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID))
+        try
+        {
+            if (refusal.Length == 0 && await _engine.FindAsync(name, ct) is { } pulled)
+                Record(pulled);
+        }
+        catch (Exception e) when (e is RuntimeException or OperationCanceledException)
+        {
+            _unrecorded[name] = Record;
+            throw;
+        }
+        return refusal;
+
+        void Record(ImageInspectResponse pulled) => _ledger.Update(all =>
+            pulled.ID == previous || (before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID)))
                 ? all
                 : all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
                     .Add(new LedgerEntry(name, pulled.ID, time.GetUtcNow())));
-        return refusal;
+    }
+
+    private async Task RecordLateAsync(CancellationToken ct)
+    {
+        foreach (var pending in _unrecorded)
+        {
+            try
+            {
+                if (await _engine.FindAsync(pending.Key, ct) is { } found)
+                    pending.Value(found);
+                _unrecorded.TryRemove(pending);
+            }
+            catch (RuntimeException)
+            {
+                // The next listing tries again.
+            }
+        }
     }
 
     /// <summary>The plain tag follows the latest push, unless the host uses that tag for an image of its own.</summary>
