@@ -75,16 +75,38 @@ internal sealed class TaskAccessLabTests(string runtime)
         """,
         "same y y closed 141 background missing");
 
-    /// <summary>The Docker engine drops output that waits for 2 s after the exit. These sizes just fill the buffers.</summary>
+    /// <summary>
+    /// The Docker engine drops output that waits for 2 s after the exit. This size just fills the buffers. There is
+    /// only one session, because several would compete for the processor during those 2 s.
+    /// </summary>
     [Test]
     public Task Output_is_complete_for_a_client_that_stalls() => ScriptAsync(
-        """
-        for size in 2350000 2450000 2550000 2650000; do
-          sn exec $T head -c $size /dev/zero | { dd bs=1 count=1 2>/dev/null; sleep 4; cat; } | wc -c >$size &
-        done
-        wait; cat 2*
-        """,
-        "2350000 2450000 2550000 2650000");
+        "sn exec $T head -c 2550000 /dev/zero | { dd bs=1 count=1 2>/dev/null; sleep 4; cat; } | wc -c", "2550000");
+
+    [Test]
+    public async Task A_terminal_passes_the_default_detach_keys_of_Docker()
+    {
+        using var terminal = Terminal(
+            $"{Programs.Swarmnet} -H {Host} exec -it {Target} sh -c "
+            + "'stty raw -echo; echo ready; for key in 1 2; do dd bs=1 count=1 2>/dev/null | od -An -tx1; done'; echo code=$?");
+        await terminal.ExpectAsync("ready");
+        await terminal.TypeAsync("\u0010");
+        await terminal.ExpectAsync(" 10");
+        await terminal.TypeAsync("\u0011");
+        await terminal.ExpectAsync(@" 11\s+code=0");
+    }
+
+    [Test]
+    public async Task A_terminal_that_the_engine_detaches_ends_its_command()
+    {
+        if (runtime != "docker")
+            Assert.Pass("Only the Docker engine has detach keys.");
+        using var terminal = Terminal(
+            $"{Programs.Swarmnet} -H {Host} exec -it {Target} sh -c 'echo ready; exec sleep 6000'; echo code=$?");
+        await terminal.ExpectAsync("ready");
+        await terminal.TypeAsync("\u001e\0\u001f\u001dq\0z\u001f");
+        await terminal.ExpectAsync("code=129");
+    }
 
     [Test]
     public async Task A_signal_reaches_a_command_that_reads_none_of_its_input()
@@ -116,7 +138,8 @@ internal sealed class TaskAccessLabTests(string runtime)
             + "echo code=$?; [ $before = $(stty -g) ] && echo restored");
         var device = await terminal.ExpectAsync(@"(/dev/pts/\d+)\s");
         await terminal.ExpectAsync(@"\$ ");
-        await terminal.TypeAsync("while :; do stty size; sleep 0.1; done\n");
+        // One foreground job: between two jobs, Ctrl-C could go to a process group that has ended.
+        await terminal.TypeAsync("sh -c 'while :; do stty size; sleep 0.1; done'\n");
         await terminal.ExpectAsync("30 100");
         (await Programs.RunAsync("stty", "-F", device, "rows", "41", "cols", "132")).Succeeded();
         await terminal.ExpectAsync("41 132");
@@ -171,6 +194,12 @@ internal sealed class TaskAccessLabTests(string runtime)
                 "a response", () => RequestAsync(port, "GET /none HTTP/1.0\r\n\r\n"u8.ToArray()),
                 text => text.Contains("404", StringComparison.Ordinal));
         await Eventually.Get("the byte count", () => RequestAsync(ports[3], new byte[3_000_000]), text => text == "3000000\n");
+
+        var network = new FileInfo($"/proc/{await TaskPidAsync()}/ns/net").LinkTarget;
+        await Eventually.Get(
+            "no thread of the daemon in the task's network",
+            () => Programs.RunAsync("sh", "-c", $"readlink /proc/{_cluster.Daemon(3).Pid}/task/*/ns/net"),
+            result => result.Output.Length > 0 && !result.Output.Split('\n').Contains(network));
     }
 
     /// <summary>The last test in alphabetical order, because it kills a manager.</summary>

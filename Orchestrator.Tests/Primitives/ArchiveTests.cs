@@ -120,6 +120,27 @@ public sealed class ArchiveTests
     }
 
     [Test]
+    public void A_download_replaces_the_link_that_an_earlier_one_created(
+        [Values("OUTSIDE/file", "OUTSIDE/missing", "OUTSIDE")] string target,
+        [Values("f a", "l a elsewhere", "d a, f a/file")] string entries)
+    {
+        var before = DescribeOutside();
+        Download($"l a {target}", $"{Target}/copy");
+        Download(entries, $"{Target}/copy");
+        Assert.That(DescribeOutside(), Is.EqualTo(before));
+        Assert.That(new FileInfo($"{Target}/copy").LinkTarget, Is.EqualTo(entries[0] == 'l' ? "elsewhere" : null));
+    }
+
+    [TestCase("/")]
+    [TestCase("/.")]
+    public void A_download_follows_a_link_before_a_trailing_slash(string suffix)
+    {
+        File.CreateSymbolicLink($"{Target}/link", Outside);
+        Download("f a", $"{Target}/link{suffix}");
+        Assert.That(File.ReadAllText($"{Outside}/a"), Is.EqualTo("content"));
+    }
+
+    [Test]
     public void A_truncated_archive_is_an_error_and_keeps_the_previous_file()
     {
         var whole = Archive(["f file"]);
@@ -153,6 +174,9 @@ public sealed class ArchiveTests
 
     /// <summary>A stream that cannot seek, as a connection.</summary>
     private static Stream Forward(byte[] bytes) => PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes)).AsStream();
+
+    private void Download(string entries, string destination) =>
+        new ArchiveUnpacker(keepsOwners: false, Assert.Fail).ExtractCopy(Forward(Archive(entries.Split(", "))), "a", destination);
 
     private bool TryExtract(byte[] archive)
     {

@@ -97,6 +97,9 @@ public sealed record CliContext
     /// <summary>Whether Ctrl-C and SIGTERM are turned into cancellation. Off in tests.</summary>
     public bool HandleSignals { get; init; }
 
+    /// <summary>Whether a command may use the process's descriptors, files, ports and signals directly.</summary>
+    internal bool OwnsProcess { get; private init; }
+
     /// <summary>Colour and redrawing are for people: a terminal without NO_COLOR (https://no-color.org) and not a dumb
     /// one.</summary>
     public bool OutIsColoured => OutIsTerminal && ColourAllowed;
@@ -132,6 +135,7 @@ public sealed record CliContext
         OpenPage = Browser.Open,
         SshDestination = () => $"{Environment.UserName}@{Environment.MachineName}",
         HandleSignals = true,
+        OwnsProcess = true,
     }.WithHostPaths();
 
     /// <summary>Gives access to backup files and bind mount sources on the real file system.</summary>

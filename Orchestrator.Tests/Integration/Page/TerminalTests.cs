@@ -30,8 +30,8 @@ internal sealed class TerminalTests
         await Expect(screen).ToContainTextAsync(new Regex("[$#]"));
         // More output than one window of credit, then a palette colour and a true colour.
         await page.Keyboard.TypeAsync("seq 200000; printf '\\33[31m%s \\33[38;2;1;2;3m%s\\33[m\\n' r$((1+1)) t$((1+2))\n");
-        await Expect(screen.GetByText("r2")).ToHaveCSSAsync("color", "rgb(204, 0, 0)");
-        await Expect(screen.GetByText("t3")).ToHaveCSSAsync("color", "rgb(1, 2, 3)");
+        await Expect(screen.GetByText("r2", new() { Exact = true })).ToHaveCSSAsync("color", "rgb(204, 0, 0)");
+        await Expect(screen.GetByText("t3", new() { Exact = true })).ToHaveCSSAsync("color", "rgb(1, 2, 3)");
         await page.Keyboard.TypeAsync("exit 4\n");
         await Expect(page.GetByText("The shell exited with code 4.")).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Reconnect" }).ClickAsync();

@@ -40,9 +40,18 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     /// <param name="source">the result of <see cref="CopyPlan.NameOf"/></param>
     public void ExtractCopy(Stream archive, string source, string destination) => Extract(archive, first =>
     {
-        var (path, found) = Examine(destination);
         var isContents = source == CopyPlan.Contents;
-        var plan = CopyPlan.For(source, isContents || first.EntryType == TarEntryType.Directory, path, found);
+        var isDirectory = isContents || first.EntryType == TarEntryType.Directory;
+        // An earlier download may have created a link here. The kernel still follows one before a trailing slash.
+        var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Examine(destination).Kind;
+        if (found == PathKind.Link && Path.GetDirectoryName(Path.GetFullPath(destination)) == "/dev")
+            found = PathKind.Special; // root must not replace /dev/stdout
+        if (found == PathKind.Link && isDirectory)
+        {
+            File.Delete(destination); // other entries replace it by a rename
+            found = PathKind.Missing;
+        }
+        var plan = CopyPlan.For(source, isDirectory, destination, found);
         string[] root = isContents ? [] : [.. Split(first.Name).Take(1)];
         string[] copy = plan.Name == CopyPlan.Contents ? [] : [plan.Name];
         return (plan.Directory, names => names.AsSpan().StartsWith(root)

@@ -30,7 +30,7 @@ internal static class TaskPorts
         string? reason = null;
         foreach (var address in (IPAddress[])[IPAddress.Loopback, IPAddress.IPv6Loopback])
         {
-            var descriptor = await DedicatedThread.RunAsync(() => CreateSocket(pid, address.AddressFamily));
+            var descriptor = await DedicatedThread.RunIsolatedAsync(() => CreateSocket(pid, address.AddressFamily));
             if (descriptor < 0)
                 continue; // the kernel lacks IPv6
             var socket = new Socket(new SafeSocketHandle(descriptor, ownsHandle: true));

@@ -13,11 +13,21 @@ namespace Orchestrator.Runtime.Docker;
 /// </summary>
 internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
+    /// <summary>The engine cannot turn detaching off, and holds back the first key until the next one.</summary>
+    private const string DetachKeys = "ctrl-^,ctrl-@,ctrl-_,ctrl-],q,ctrl-@,z,ctrl-_";
+
+    /// <summary>The engine and the pipes before it hold about 1.5 MB.</summary>
+    private const int MaxBytesAhead = 8 << 20;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>How long a command may outlive the output of its terminal.</summary>
+    private static readonly TimeSpan TerminalGrace = TimeSpan.FromSeconds(3);
 
     private string _id = "";
     private CommandProcess? _process;
     private bool _hasStarted;
+    private bool _hasExited;
 
     /// <returns>the command's exit code</returns>
     public async Task<int> RunAsync(ExecStreamRequest request, CancellationToken ct)
@@ -26,6 +36,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         {
             Cmd = [.. request.Command], Env = [.. request.Env], WorkingDir = request.WorkingDir, User = request.User,
             TTY = request.Tty, AttachStdin = request.Stdin, AttachStdout = true, AttachStderr = true,
+            DetachKeys = DetachKeys,
         };
         _id = (await engine.AskAsync(
             (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, parameters, token), ct)).ID;
@@ -56,7 +67,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         try
         {
             await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);
-            return await ExitCodeAsync(ct);
+            return await ExitCodeAsync(request.Tty, ct);
         }
         finally
         {
@@ -67,6 +78,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
 
     private async Task SendOutputAsync(ExecOutput output, CancellationToken ct)
     {
+        var checkedAt = time.GetTimestamp();
         while (await output.ReadAsync(ct) is { } frame)
         {
             var sending = channel.SendAsync(frame, ct).AsTask();
@@ -74,11 +86,45 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             {
                 await sending.WaitAsync(PollInterval, time, CancellationToken.None)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (time.GetElapsedTime(checkedAt) < PollInterval * 2)
+                    continue;
                 // The engine discards the output that is still unread 2 s after the command has exited.
-                if (!sending.IsCompleted && _process?.IsRunning != true)
-                    await output.ReadAheadAsync(ct);
+                if (!_hasExited)
+                    _hasExited = _process is null ? await AskHasExitedAsync(output, ct) : !_process.IsRunning;
+                if (_hasExited)
+                    await output.ReadAheadAsync(MaxBytesAhead, ct);
+                checkedAt = time.GetTimestamp();
             }
             await sending;
+        }
+    }
+
+    /// <summary>
+    /// The engine may not answer while it waits for the output of an exited command to be read, so a late answer starts
+    /// the read-ahead too. Half of the limit stays free in case the engine was only slow.
+    /// </summary>
+    private async Task<bool> AskHasExitedAsync(ExecOutput output, CancellationToken ct)
+    {
+        using var question = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var reading = ReadAheadLaterAsync(question.Token);
+        try
+        {
+            return await InspectAsync(ct) is { Running: false } seen && HasStarted(seen);
+        }
+        catch (RuntimeException)
+        {
+            return false; // if the engine is gone, the output ends too
+        }
+        finally
+        {
+            await question.CancelAsync();
+            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task ReadAheadLaterAsync(CancellationToken token)
+        {
+            await Task.Delay(PollInterval * 4, time, token);
+            await output.ReadAheadAsync(MaxBytesAhead / 2, token);
         }
     }
 
@@ -149,11 +195,22 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     }
 
     /// <summary>The end of the output does not prove that the command has exited.</summary>
-    private async Task<int> ExitCodeAsync(CancellationToken ct)
+    private async Task<int> ExitCodeAsync(bool isTerminal, CancellationToken ct)
     {
         Engine.ContainerExecInspectResponse seen;
-        while ((seen = await InspectAsync(ct)).Running)
+        for (var start = time.GetTimestamp(); (seen = await InspectAsync(ct)).Running;)
+        {
+            // The engine has detached the terminal, so no key can end the command any more.
+            if (isTerminal && time.GetElapsedTime(start) > TerminalGrace)
+            {
+                if (await FindProcessAsync(ct) is { IsRunning: true } process)
+                    await process.EndAsync(time);
+                if (time.GetElapsedTime(start) > TerminalGrace + engine.AnswerTimeout)
+                    throw new RuntimeException(
+                        RuntimeFailure.Rejected, "the Docker engine closed the terminal, but the command still runs");
+            }
             await Task.Delay(PollInterval, time, ct);
+        }
         return HasStarted(seen) && (int?)seen.ExitCode is { } code
             ? code
             : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");

@@ -11,13 +11,12 @@ internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
     private const int HeaderBytes = 8;
     private const byte Stderr = 2;
 
-    /// <summary>The engine and the pipes before it hold about 1.5 MB.</summary>
-    private const int MaxBytesAhead = 4 << 20;
-
     private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
     private readonly Queue<byte[]> _ahead = new();
     private ReadOnlyMemory<byte> _current;
+    private byte[]? _aheadBuffer;
     private int _bytesAhead;
+    private bool _hasEnded;
     private TaskFrameKind _kind = TaskFrameKind.Data;
     private long _restOfFrame = isTerminal ? long.MaxValue : 0;
 
@@ -37,15 +36,17 @@ internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
         return count == 0 ? null : new TaskFrame(_kind, _buffer.AsMemory(0, count));
     }
 
-    /// <summary>Moves the bytes that have arrived into memory, without waiting for more.</summary>
-    public async Task ReadAheadAsync(CancellationToken ct)
+    /// <summary>Reads into memory until the output ends or the limit is reached. Cancelling loses nothing.</summary>
+    public async Task ReadAheadAsync(int maxBytes, CancellationToken ct)
     {
-        while (_bytesAhead < MaxBytesAhead && connection.Socket.Available is var available and > 0)
+        while (_bytesAhead < maxBytes && !_hasEnded)
         {
-            var bytes = new byte[available];
-            await connection.ReadExactlyAsync(bytes, ct);
-            _ahead.Enqueue(bytes);
-            _bytesAhead += available;
+            _aheadBuffer ??= new byte[TaskFrame.MaxPayloadBytes];
+            var count = await ReceiveAsync(_aheadBuffer, ct);
+            _hasEnded = count == 0;
+            if (count > 0)
+                _ahead.Enqueue(_aheadBuffer[..count]);
+            _bytesAhead += count;
         }
     }
 
@@ -59,6 +60,11 @@ internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
             _current = _current[count..];
             return count;
         }
+        return await ReceiveAsync(target, ct);
+    }
+
+    private async ValueTask<int> ReceiveAsync(Memory<byte> target, CancellationToken ct)
+    {
         try
         {
             return await connection.ReadAsync(target, ct);

@@ -58,6 +58,7 @@ public static class AccessHelper
         var request = AccessRequests.Read(fields, plan.TaskId);
         if (request is ExecStreamRequest exec)
             return new ProcessExec(plan, run, channel, TimeProvider.System).RunAsync(exec, ct);
+        // Thread-pool workers can inherit the namespaces from this thread. Here they use only the two open pipes.
         return DedicatedThread.RunAsync(() =>
         {
             EnterNamespaces(plan, run);

@@ -23,6 +23,9 @@ internal static partial class Native
     internal const int NewNetwork = 0x40000000;
     internal const int NewMounts = 0x20000;
 
+    /// <summary><c>NS_GET_USERNS</c>: opens the user namespace that owns a namespace.</summary>
+    internal const nuint GetOwningNamespace = 0xb701;
+
     /// <summary>The thread's current directory is its own; needed before it enters other mounts.</summary>
     internal const int OwnDirectory = 0x200;
 

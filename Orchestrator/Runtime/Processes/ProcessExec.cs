@@ -33,7 +33,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         int pid;
         try
         {
-            pid = await DedicatedThread.RunAsync(() => Start(request, account, streams));
+            pid = await DedicatedThread.RunIsolatedAsync(() => Start(request, account, streams));
         }
         catch (StartException e)
         {

@@ -145,7 +145,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
         {
             return await new TaskCommand(plan, seen.Pid).RunAsync(command, LongWait.Capped(limit), _time, ct);
         }
-        catch (Exception e) when (e is Win32Exception or IOException)
+        catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
             throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot run {command[0]}: {e.Message}", e);
         }

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -50,10 +51,13 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         var lost = Files.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsOf(root, file.Source)));
         if (lost.IsEmpty)
             return;
+        using var mounts = OpenTrustedMounts(pid);
+        if (mounts is null)
+            return;
         InThread(() =>
         {
             Check(Native.Unshare(Native.OwnDirectory), "unshare the daemon's working directory");
-            Enter($"/proc/{pid}/ns/mnt", Native.NewMounts);
+            Enter(mounts, Native.NewMounts);
             foreach (var (source, target) in lost)
                 if (File.Exists(source) && File.Exists(target))
                     Bind(source, target);
@@ -165,19 +169,50 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         return true;
     }
 
-    /// <summary>Moves the calling thread to the network and mount namespaces of a process.</summary>
+    /// <summary>Moves the calling thread to the network namespace and the trusted mounts of a process.</summary>
     internal static void Follow(int pid)
     {
         Check(Native.Unshare(Native.OwnDirectory), "unshare the supervisor's working directory");
         Enter($"/proc/{pid}/ns/net", Native.NewNetwork);
-        Enter($"/proc/{pid}/ns/mnt", Native.NewMounts);
+        using var mounts = OpenTrustedMounts(pid);
+        if (mounts is not null)
+            Enter(mounts, Native.NewMounts);
+    }
+
+    /// <summary>
+    /// An unprivileged task can move to a user namespace of its own, and mount its files over the programs that root
+    /// would run there. Enter the returned handle, not the path: the task can move after this check.
+    /// </summary>
+    /// <returns>null when the mount namespace belongs to another user namespace than ours</returns>
+    internal static SafeFileHandle? OpenTrustedMounts(int pid)
+    {
+        var mounts = File.OpenHandle($"/proc/{pid}/ns/mnt");
+        var isTrusted = false;
+        try
+        {
+            var descriptor = Native.Control((int)mounts.DangerousGetHandle(), Native.GetOwningNamespace, []);
+            Check(descriptor, "find the owner of the task's mount namespace");
+            using var owner = new SafeFileHandle(descriptor, ownsHandle: true);
+            // A kernel without user namespaces has no link for ours.
+            isTrusted = new FileInfo("/proc/self/ns/user").LinkTarget is not { } ours
+                || new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget == ours;
+            return isTrusted ? mounts : null;
+        }
+        finally
+        {
+            if (!isTrusted)
+                mounts.Dispose();
+        }
     }
 
     internal static void Enter(string path, int kind)
     {
         using var space = File.OpenHandle(path);
-        Check(Native.SetNamespace((int)space.DangerousGetHandle(), kind), "enter the task's namespace");
+        Enter(space, kind);
     }
+
+    private static void Enter(SafeFileHandle space, int kind) =>
+        Check(Native.SetNamespace((int)space.DangerousGetHandle(), kind), "enter the task's namespace");
 
     private static void RaiseLoopback()
     {

@@ -19,7 +19,7 @@ internal static class TaskAccessCommands
     public static Func<Invocation, CancellationToken, Task<int>> InOwnProcess(
         Func<Invocation, CancellationToken, Task<int>> command) => async (run, ct) =>
     {
-        if (!run.Context.HandleSignals)
+        if (!run.Context.OwnsProcess)
             throw new CliException(ExitCode.Failed, "this command is not allowed to use the host's files and ports");
         try
         {
