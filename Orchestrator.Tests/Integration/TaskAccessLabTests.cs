@@ -101,11 +101,14 @@ internal sealed class TaskAccessLabTests(string runtime)
     {
         if (runtime != "docker")
             Assert.Pass("Only the Docker engine has detach keys.");
+        var marker = Marker();
         using var terminal = Terminal(
-            $"{Programs.Swarmnet} -H {Host} exec -it {Target} sh -c 'echo ready; exec sleep 6000'; echo code=$?");
+            $"{Programs.Swarmnet} -H {Host} exec -it {Target} sh -c 'echo ready; exec sleep {marker}'; echo code=$?");
         await terminal.ExpectAsync("ready");
+        await Eventually.True("the command", () => Sleepers(marker).Length == 1);
         await terminal.TypeAsync("\u001e\0\u001f\u001dq\0z\u001f");
-        await terminal.ExpectAsync("code=129");
+        await terminal.ExpectAsync("code=12[69]"); // depends on the engine's version
+        await Eventually.True("the end of the command", () => Sleepers(marker).IsEmpty);
     }
 
     [Test]

@@ -11,6 +11,8 @@ public sealed class TrustedMountsTests
     [TestCase("-Urm", false)]
     public async Task Only_mounts_of_our_own_user_namespace_are_entered(string options, bool isTrusted)
     {
+        if (!Environment.IsPrivilegedProcess)
+            Assert.Ignore("entering namespaces needs root");
         using var task = new Conversation(new ProcessStartInfo("unshare", [options, "sh", "-c", "echo ready; exec cat"]));
         await task.ExpectAsync("ready");
 

@@ -211,6 +211,9 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             }
             await Task.Delay(PollInterval, time, ct);
         }
+        // Some engines report a detach as an exit with code 126, and leave the command running.
+        if (isTerminal && HasStarted(seen) && await FindProcessAsync(ct) is { IsRunning: true } detached)
+            await detached.EndAsync(time);
         return HasStarted(seen) && (int?)seen.ExitCode is { } code
             ? code
             : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");
