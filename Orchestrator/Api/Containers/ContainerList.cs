@@ -69,6 +69,8 @@ internal static class ContainerList
     {
         if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
             return [];
+        var isOld = state.Node(node) is { IsReady: true } ready
+            && !ready.Description.Abilities.HasFlag(AgentAbilities.TaskSockets);
         var tasks = state.TasksOn(node).Values
             .Where(task => task.Status.Container is { ContainerId.Length: > 0 })
             .Select(task => OfTask(state, task));
@@ -90,7 +92,7 @@ internal static class ContainerList
                     ["Ports"] = new JsonArray(),
                     ["Labels"] = container.Labels.ToJson(),
                     ["State"] = "unknown",
-                    ["Status"] = HostDown,
+                    ["Status"] = isOld ? "Unknown (older swarmnet)" : HostDown,
                     ["HostConfig"] = new JsonObject(),
                     ["NetworkSettings"] = new JsonObject { ["Networks"] = new JsonObject() },
                     ["Mounts"] = new JsonArray(),
