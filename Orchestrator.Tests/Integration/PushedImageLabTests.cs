@@ -63,13 +63,13 @@ public sealed class PushedImageLabTests
         await CreateAsync("--mode", "global", "--update-parallelism", "0", "--rollback-parallelism", "0", "app:1");
         await WaitVersionsAsync("first", "first", "first");
 
-        var before = await _cluster.ReceivedBytesAsync(2);
+        var before = (Classic: await _cluster.ReceivedBytesAsync(2), Containerd: await _cluster.ReceivedBytesAsync(3));
         var second = await _cluster.PushAsync(Gzip(Oci("app:1", _base, data, RandomLayer(2, 1_000_000), Layer("version", "second"))));
         second.Succeeded();
         Assert.That(second.Errors, Does.Contain("host2: sent 2 of 4 layers"));
-        var usesContainerd = (await _cluster.Lab.DockerAsync(3, "info")).Contains("io.containerd.snapshotter", StringComparison.Ordinal);
-        Assert.That(second.Errors, Does.Contain($"host3: sent {(usesContainerd ? 4 : 2)} of 4 layers"));
-        Assert.That(await _cluster.ReceivedBytesAsync(2) - before, Is.InRange(1_000_000, 5_000_000));
+        Assert.That(second.Errors, Does.Contain("host3: sent 2 of 4 layers"));
+        Assert.That(await _cluster.ReceivedBytesAsync(2) - before.Classic, Is.InRange(1_000_000, 5_000_000));
+        Assert.That(await _cluster.ReceivedBytesAsync(3) - before.Containerd, Is.InRange(1_000_000, 5_000_000));
         await RunAsync("service", "update", "-d", "--image", "app:1", "web");
         await WaitVersionsAsync("second", "second", "second");
 
@@ -82,7 +82,12 @@ public sealed class PushedImageLabTests
     public async Task A_node_without_the_image_gets_it_from_another_node([Values(2, 3)] int source)
     {
         const string image = "registry.example:5000/team/late:1";
-        (await _cluster.PushAsync(Legacy(image, _base, Layer("version", $"from{source}")), "--node", $"host{source}")).Succeeded();
+        // The source must supply a compressed layer that came with another image, which it no longer has.
+        var earlier = (await _cluster.PushAsync(Oci("earlier:1", _base), "--node", $"host{source}")).Succeeded();
+        var pushed = await _cluster.PushAsync(Legacy(image, _base, Layer("version", $"from{source}")), "--node", $"host{source}");
+        pushed.Succeeded();
+        Assert.That(pushed.Errors, Does.Contain("sent 1 of 2 layers"));
+        await _cluster.Lab.DockerAsync(source, "rmi", "earlier:1", PushedReference.InEngine(earlier));
         await CreateAsync("--mode", "global", "--pull", "never", image);
         await WaitVersionsAsync($"from{source}", $"from{source}", $"from{source}");
     }

@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Text;
+using System.Text.Json.Nodes;
 using Orchestrator.Registries;
 using static Orchestrator.Tests.Builders.ImageArchives;
 
@@ -95,6 +96,46 @@ public sealed class ImageArchiveTests
     }
 
     [Test]
+    public async Task An_OCI_archive_refers_to_the_stored_blob_of_an_omitted_layer()
+    {
+        const string tar = "application/vnd.oci.image.layer.v1.tar";
+        byte[][] layers = [Base, RandomLayer(1, 200_000), Top];
+        byte[][] sent = [Base, layers[1], Gzip(Top)];
+        var stored = new LayerBlob(Digest(Base), tar + "+gzip", Digest(Gzip(Base)), Gzip(Base).Length);
+        var archive = Tar(
+            [.. sent.Select((blob, i) => Entry($"{i}", blob)), Entry("config.json", Config(layers)), Manifest("app:1", ["0", "1", "2"])]);
+        List<LayerBlob> blobs = [stored];
+        using var output = new MemoryStream();
+        await ConvertAsync(Transfer(archive, 1), output, blobs);
+        Assert.That(blobs, Is.EqualTo(new[]
+        {
+            stored, new(Digest(layers[1]), tar, Digest(sent[1]), sent[1].Length),
+            new(Digest(Top), tar + "+gzip", Digest(sent[2]), sent[2].Length),
+        }));
+
+        var files = FilesOf(output);
+        Assert.That(files.Values.Take(2), Is.EqualTo(sent[1..]));
+        Assert.That(files.Keys.Last(), Is.EqualTo("index.json"));
+        var listed = JsonNode.Parse(files["index.json"])!["manifests"]![0]!;
+        Assert.That((string?)listed["annotations"]!["io.containerd.image.name"], Is.EqualTo("docker.io/library/app:v"));
+        var manifest = JsonNode.Parse(Blob(listed))!;
+        Assert.That(Blob(manifest["config"]!), Is.EqualTo(Config(layers)));
+        Assert.That(
+            manifest["layers"]!.AsArray().Select((layer, i) => new LayerBlob(
+                Digest(layers[i]), (string)layer!["mediaType"]!, (string)layer["digest"]!, (long)layer["size"]!)),
+            Is.EqualTo(blobs));
+
+        byte[] Blob(JsonNode descriptor) => files["blobs/" + ((string)descriptor["digest"]!).Replace(':', '/')];
+    }
+
+    [TestCase("", "tar")]
+    [TestCase("1f", "tar")]
+    [TestCase("1f8b08", "tar+gzip")]
+    [TestCase("28b52ffd00", "tar+zstd")]
+    public void The_first_bytes_of_a_layer_determine_its_media_type(string start, string suffix) =>
+        Assert.That(OciLayout.MediaTypeOf(Convert.FromHexString(start)), Is.EqualTo($"application/vnd.oci.image.layer.v1.{suffix}"));
+
+    [Test]
     public async Task An_interrupted_transfer_never_yields_a_manifest()
     {
         var transfer = Transfer(Legacy("app:1", Base, Top), 0);
@@ -127,10 +168,10 @@ public sealed class ImageArchiveTests
         return transfer;
     }
 
-    private static async Task ConvertAsync(byte[] transfer, Stream output)
+    private static async Task ConvertAsync(byte[] transfer, Stream output, List<LayerBlob>? blobs = null)
     {
         using var input = new MemoryStream(transfer);
-        await (await ImageTransfer.BeginAsync(input, default)).WriteArchiveAsync(input, output, "app:v", _ => { }, () => { }, default);
+        await (await ImageTransfer.BeginAsync(input, default)).WriteArchiveAsync(input, output, "app:v", blobs, _ => { }, () => { }, default);
     }
 
     private static OrderedDictionary<string, byte[]> FilesOf(MemoryStream tar)

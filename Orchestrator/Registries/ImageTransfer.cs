@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Formats.Tar;
+using System.Security.Cryptography;
 using System.Text;
 
 namespace Orchestrator.Registries;
@@ -58,31 +59,50 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// cannot load a prefix of the archive.
     /// </summary>
     /// <param name="tag">a valid image reference, which needs no escaping in JSON</param>
+    /// <param name="blobs">
+    /// null for Docker's format. For an OCI archive, the blobs of the omitted layers; the received ones are appended.
+    /// </param>
     /// <param name="reserve">called with the length of each layer before it is written</param>
     /// <param name="progressed">called after each chunk</param>
     public async Task WriteArchiveAsync(
-        Stream input, Stream output, string tag, Action<long> reserve, Action progressed, CancellationToken ct)
+        Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action progressed,
+        CancellationToken ct)
     {
+        using var hash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var buffer = new byte[ChunkBytes];
         for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
         {
             var length = await ReadNumberAsync(input, MaxLayerBytes, ct);
             reserve(length);
+            var mediaType = OciLayout.MediaTypeOf([]);
+            // The digest is not known yet. containerd stores each file by its content, whatever its name.
             await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
             for (var left = length; left > 0; left -= ChunkBytes)
             {
                 var chunk = buffer.AsMemory(0, (int)Math.Min(ChunkBytes, left));
                 await input.ReadExactlyAsync(chunk, ct);
+                if (left == length)
+                    mediaType = OciLayout.MediaTypeOf(chunk.Span);
+                hash?.AppendData(chunk.Span);
                 await output.WriteAsync(chunk, ct);
                 progressed();
             }
             await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct);
+            blobs?.Add(new LayerBlob(
+                Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(hash!.GetHashAndReset())}",
+                length));
         }
+        var documents = blobs is null ? DockerDocuments(tag) : OciLayout.Documents(Config, blobs, tag);
+        await using var tar = new TarWriter(output, leaveOpen: true);
+        foreach (var (name, content) in documents)
+            await WriteFileAsync(tar, name, content, ct);
+    }
+
+    private (string Name, byte[] Content)[] DockerDocuments(string tag)
+    {
         var layers = string.Join(',', Config.Layers.Select((_, layer) => $"\"{layer}.tar\""));
         var manifest = $$"""[{"Config":"config.json","RepoTags":["{{tag}}"],"Layers":[{{layers}}]}]""";
-        await using var tar = new TarWriter(output, leaveOpen: true);
-        await WriteFileAsync(tar, "config.json", Config.Bytes.ToArray(), ct);
-        await WriteFileAsync(tar, "manifest.json", Encoding.UTF8.GetBytes(manifest), ct);
+        return [("config.json", Config.Bytes.ToArray()), ("manifest.json", Encoding.UTF8.GetBytes(manifest))];
     }
 
     private static async Task WriteFileAsync(TarWriter tar, string name, byte[] content, CancellationToken ct)

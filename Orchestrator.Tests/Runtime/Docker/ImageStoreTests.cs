@@ -68,6 +68,25 @@ public sealed class ImageStoreTests
         Assert.That(store.Pushed.Select(image => (image.Reference, image.TaggedAt)), Is.EqualTo(new[] { (request.Image, 0L) }));
     }
 
+    [TestCase("new", "a b c", 2)]
+    [TestCase("new", "a c b", 1)]
+    [TestCase("new", "b", 0)]
+    [TestCase("replaced", "a b c", 0)]
+    public async Task The_containerd_store_has_the_lowest_layers_of_a_recorded_image(string id, string layers, int present)
+    {
+        LayerBlob[] blobs = [new("a", "tar", "x", 1), new("b", "tar", "y", 2)];
+        new ImageLedger(Ledger, NullLogger.Instance).Update(_ =>
+            [new("old:1", "new", default), new("app:1", id, default, Blobs: blobs)]);
+        await using var engine = await FakeEngine.StartAsync(RespondAsync);
+        using var client = engine.Client(time: _time);
+        var store = Store(client);
+        store.NoteEngine(new SystemInfoResponse { DriverStatus = [["driver-type", "io.containerd.snapshotter.v1"]] });
+        _inspectStatus = 200;
+        Assert.That(
+            await store.CountPresentLayersAsync("app:2@" + PushedReference.DigestOf([]), [.. layers.Split(' ')], default),
+            Is.EqualTo(present));
+    }
+
     [Test]
     public async Task An_export_ends_when_the_engine_stalls()
     {

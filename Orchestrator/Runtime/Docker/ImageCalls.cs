@@ -92,10 +92,12 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
     }
 
     /// <summary>The engine verifies each layer against the configuration.</summary>
+    /// <param name="blobs">see <see cref="ImageTransfer.WriteArchiveAsync"/></param>
     /// <returns>why the engine refused the image; empty if it did not</returns>
     /// <exception cref="IOException">the input ended early or stalled, or does not fit on the disk</exception>
     public async Task<string> LoadAsync(
-        ImageTransfer transfer, Stream input, string tag, Func<long, bool> hasRoom, CancellationToken ct)
+        ImageTransfer transfer, Stream input, string tag, List<LayerBlob>? blobs, Func<long, bool> hasRoom,
+        CancellationToken ct)
     {
         var (pipe, refusal, total) = (new Pipe(), "", 0L);
         using var stall = new CancellationTokenSource(StallTimeout, time);
@@ -136,8 +138,8 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
             try
             {
                 await transfer.WriteArchiveAsync(
-                    input, pipe.Writer.AsStream(leaveOpen: true), tag, Reserve, () => stall.CancelAfter(StallTimeout),
-                    ended.Token);
+                    input, pipe.Writer.AsStream(leaveOpen: true), tag, blobs, Reserve,
+                    () => stall.CancelAfter(StallTimeout), ended.Token);
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Primitives;
+using Orchestrator.Registries;
 
 namespace Orchestrator.Runtime.Docker;
 
@@ -10,13 +11,19 @@ namespace Orchestrator.Runtime.Docker;
 /// <param name="Id">the engine's image ID</param>
 /// <param name="Pushed">the reference of a pushed image; empty for a pulled one</param>
 /// <param name="OwnsTag">swarmnet also gave the pushed image its plain tag in the engine</param>
+/// <param name="Blobs">the layers of a pushed image in the containerd image store, lowest first</param>
 internal sealed record LedgerEntry(
     string Name, string Id, DateTimeOffset ArrivedAt, string Pushed = "", long TaggedAt = 0, bool OwnsTag = false,
-    long Size = 0, string Os = "", string Architecture = "", string Signature = "")
+    long Size = 0, string Os = "", string Architecture = "", string Signature = "",
+    IReadOnlyList<LayerBlob>? Blobs = null)
 {
     /// <summary>The name and tag of a pushed image.</summary>
     [JsonIgnore]
     public string Tag => Pushed.Split('@')[0];
+
+    /// <summary>The blobs of the lowest layers that this image shares with another.</summary>
+    public List<LayerBlob> SharedBlobs(IEnumerable<string> layers) =>
+        [.. (Blobs ?? []).Zip(layers).TakeWhile(pair => pair.First.Layer == pair.Second).Select(pair => pair.First)];
 }
 
 /// <summary>

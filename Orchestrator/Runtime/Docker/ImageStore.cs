@@ -54,7 +54,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         if (await FindContentAsync(Parse(image), ct) is not null)
             return layers.Length;
         if (_usesContainerd)
-            return 0; // it refuses an archive that lacks a layer
+            return (await FindBlobsAsync(layers, ct)).Count;
         var present = 0;
         var images = await TryAsync(_engine.ListAsync(ct)) ?? [];
         foreach (var listed in images.OrderByDescending(one => one.Created).Take(MaxExamined))
@@ -77,14 +77,22 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         if (header.Config.Digest != pushed.Digest)
             throw Refused($"the data that was sent is not the image {image}");
         using var turn = await _repositories.EnterAsync(RepositoryOf(name), ct);
+        List<LayerBlob>? blobs;
         if (await FindContentAsync(pushed, ct) is { } same)
         {
+            blobs = _ledger.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
             await _engine.TagAsync(same.ID, name, ct);
         }
-        else if (await _engine.LoadAsync(header, transfer, name, hasRoom, ct) is { Length: > 0 } refusal)
+        else
         {
-            await _engine.RemoveAsync(name, ct);
-            return header.OmittedLayers > 0 ? false : throw Refused($"the engine refused the image: {refusal}");
+            var stored = await FindBlobsAsync(header.Config.Layers.Take(header.OmittedLayers), ct);
+            // If a blob is unknown, the engine gets Docker's format and refuses it, and the sender sends all layers.
+            blobs = _usesContainerd && stored.Count == header.OmittedLayers ? stored : null;
+            if (await _engine.LoadAsync(header, transfer, name, blobs, hasRoom, ct) is { Length: > 0 } refusal)
+            {
+                await _engine.RemoveAsync(name, ct);
+                return header.OmittedLayers > 0 ? false : throw Refused($"the engine refused the image: {refusal}");
+            }
         }
         try
         {
@@ -105,6 +113,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
             {
                 Size = stored.Size, Os = header.Config.Platform.Os, Architecture = header.Config.Platform.Architecture,
+                Blobs = blobs,
             };
     }
 
@@ -291,6 +300,17 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
                 && await _engine.FindAsync(entry.Name, ct) is { } found && found.ID == entry.Id)
                 return found;
         return null;
+    }
+
+    /// <summary>The blobs of the longest prefix of the layers that a pushed image in the engine still holds.</summary>
+    private async Task<List<LayerBlob>> FindBlobsAsync(IEnumerable<string> layers, CancellationToken ct)
+    {
+        var candidates = _ledger.Entries.Select(entry => (Entry: entry, Blobs: entry.SharedBlobs(layers)))
+            .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
+        foreach (var (entry, blobs) in candidates)
+            if ((await TryAsync(_engine.FindAsync(entry.Name, ct)))?.ID == entry.Id)
+                return blobs;
+        return [];
     }
 
     /// <summary>One image with unreadable metadata must not prevent pulls and pushes of others.</summary>
