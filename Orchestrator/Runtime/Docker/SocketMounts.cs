@@ -36,7 +36,7 @@ public sealed partial class SocketMounts(EngineClient client, TaskSockets socket
         foreach (var container in running.Where(container => !done.Contains(container.ID)))
             try
             {
-                await RenewAsync(container, ct);
+                await RenewContainerAsync(container, ct);
                 done.Add(container.ID);
             }
             catch (Exception e) when (e is RuntimeException or Win32Exception or IOException
@@ -49,7 +49,7 @@ public sealed partial class SocketMounts(EngineClient client, TaskSockets socket
         return running.All(container => done.Contains(container.ID));
     }
 
-    private async Task RenewAsync(ContainerListResponse container, CancellationToken ct)
+    private async Task RenewContainerAsync(ContainerListResponse container, CancellationToken ct)
     {
         foreach (var mount in container.Mounts ?? [])
             if (sockets.Served(mount.Source ?? "") is { } socket
