@@ -67,6 +67,9 @@ internal sealed class WorkerRig : IAsyncDisposable
 
     public ConcurrentDictionary<TaskId, ImmutableArray<TaskStatus>> Reports { get; } = new();
 
+    /// <summary>Called on the runner's thread, before a test can see the status.</summary>
+    public Action<TaskStatus> Reporting { get; set; } = _ => { };
+
     public int TaskCount => Records.Length;
 
     /// <summary>As they go to disk.</summary>
@@ -112,6 +115,7 @@ internal sealed class WorkerRig : IAsyncDisposable
 
     private void Report(TaskId task, TaskStatus status)
     {
+        Reporting(status);
         Outbox.Put(task, status); // first, because tests wait for the report and then read the outbox
         Reports.AddOrUpdate(task, _ => [status], (_, before) => before.Add(status));
     }

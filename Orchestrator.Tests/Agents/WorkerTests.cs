@@ -103,9 +103,11 @@ internal sealed class WorkerTests
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(100));
         Assert.That(rig.Runtime.CountOf("inspect"), Is.EqualTo(1));
 
+        int? inspects = null; // the hint of the exit may arrive late, and cause one more afterwards
+        rig.Reporting = _ => inspects ??= rig.Runtime.CountOf("inspect");
         await rig.AdvanceUntilAsync(1, TaskState.Failed, TimeSpan.FromMilliseconds(100));
         Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("task: non-zero exit (3)"));
-        Assert.That(rig.Runtime.CountOf("inspect"), Is.EqualTo(2));
+        Assert.That(inspects, Is.EqualTo(2));
     }
 
     [Test]

@@ -124,14 +124,15 @@ internal sealed class ClusterEngineLabTests
     }
 
     [Test]
-    public async Task A_tag_names_the_image_that_was_tagged_last_on_any_node()
+    public async Task A_container_gets_the_image_that_a_manager_tagged_last_and_never_another_workers()
     {
-        foreach (var (image, host) in new[] { ("nginx:latest", 3), (Image, 1) })
+        foreach (var (image, other) in new[] { ("nginx:latest", Image), (Image, "nginx:latest") })
         {
-            await _cluster.Lab.DockerAsync(host, "tag", image, "moving:1");
+            await _cluster.Lab.DockerAsync(1, "tag", image, "moving:1");
+            await _cluster.Lab.DockerAsync(3, "tag", other, "moving:1");
             var id = await DockerAsync("create", "-e", "constraint:node==host2", "moving:1", "true");
             Assert.That(await DockerAsync("inspect", "-f", "{{.Image}}", id),
-                Is.EqualTo((await _cluster.Lab.DockerAsync(host, "inspect", "-f", "{{.Id}}", image)).Trim()));
+                Is.EqualTo((await _cluster.Lab.DockerAsync(1, "inspect", "-f", "{{.Id}}", image)).Trim()));
         }
     }
 

@@ -108,6 +108,14 @@ public sealed class ContainerPlannerTests
         Assert.That(StateStore.After(_state, Transaction.Of(stale), out _), Is.Null);
     }
 
+    [TestCase("[]", "bbb")]
+    [TestCase("""["app@sha256:1"]""", "abc")]
+    public void An_image_of_a_worker_runs_elsewhere_only_if_it_can_be_pulled(string digests, string nodes)
+    {
+        _surveys[new NodeId("b")] = Nothing with { Image = JsonNode.Parse($$"""{"RepoDigests": {{digests}} }""") };
+        Assert.That(RunMany(3, ""), Is.EqualTo(nodes));
+    }
+
     [Test]
     public void A_name_is_unique_in_the_cluster()
     {

@@ -26,6 +26,8 @@ internal sealed class ContainerPlanner(
         var predecessor = PredecessorOf(state);
         List<Requirement> requirements =
             [.. request.Dependencies.Select(Beside), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+        if (WithImage(state) is { } image)
+            requirements.Add(image);
         foreach (var volume in request.Volumes)
             if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
                 requirements.Add(requirement);
@@ -128,6 +130,14 @@ internal sealed class ContainerPlanner(
             ? [new Requirement(nodes, $"network {name} is local to another node")]
             : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
     }
+
+    /// <returns>null unless only workers have the image, and it did not come from a registry</returns>
+    private Requirement? WithImage(StateSnapshot state) =>
+        Where(survey => survey.Image is not null) is { Count: > 0 } nodes
+        && nodes.All(node => state.Node(node)?.Spec.Role != NodeRole.Manager
+            && surveys[node].Image.Texts("RepoDigests").IsEmpty)
+            ? new Requirement(nodes, $"image {request.Image} is only on workers; build or load it on a manager")
+            : null;
 
     /// <summary>A container follows its data, and never gets an empty volume because the data's node is down.</summary>
     /// <returns>null when the volume does not exist yet</returns>

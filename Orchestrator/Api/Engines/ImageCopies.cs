@@ -2,15 +2,25 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Model;
 
 namespace Orchestrator.Api.Engines;
 
 /// <summary>An image as one engine has it.</summary>
-internal sealed record EngineImage(NodeEngine Engine, JsonNode Image);
+internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
+{
+    public bool IsOnManager => Engine.Node?.Spec.Role == NodeRole.Manager;
+
+    /// <summary>When it was built or last tagged.</summary>
+    public long Ticks => Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
+
+    private static long TicksOf(string time) =>
+        DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var parsed) ? parsed.UtcTicks : 0;
+}
 
 /// <summary>
-/// A tag can name different images on different nodes. For the cluster as one host, it names the one that was
-/// built or tagged last.
+/// A tag can name different images on different nodes. For the cluster as one host, it names the managers' newest.
+/// Images are never copied from a worker, which could otherwise run its code on any node.
 /// </summary>
 internal static class ImageCopies
 {
@@ -25,18 +35,19 @@ internal static class ImageCopies
     /// <returns>null when no engine has the image</returns>
     public static EngineImage? Newest(IEnumerable<(NodeEngine Engine, JsonNode? Image)> copies) => copies
         .Where(copy => copy.Image is not null).Select(copy => new EngineImage(copy.Engine, copy.Image!))
-        .MaxBy(copy => Math.Max(
-            TicksOf(copy.Image.Text("Created")), TicksOf(copy.Image.Field("Metadata").Text("LastTagTime"))));
+        .MaxBy(copy => (copy.IsOnManager, copy.Ticks));
 
     /// <summary>Gives the target the image, without needing a registry or its credentials where possible.</summary>
     /// <param name="present">the target's image of that name</param>
     public static async Task SupplyAsync(
         string name, EngineImage source, NodeEngine target, JsonNode? present, CancellationToken ct)
     {
-        if (present.Text("Id") == source.Image.Text("Id"))
+        if (present is not null
+            && (present.Text("Id") == source.Image.Text("Id") || new EngineImage(target, present).Ticks > source.Ticks))
             return;
         // An archive loses the digest, and holds only one platform.
-        if (name.Contains('@') || source.Engine.Node!.Description.Platform != target.Node!.Description.Platform)
+        if (!source.IsOnManager || name.Contains('@')
+            || source.Engine.Node!.Description.Platform != target.Node!.Description.Platform)
         {
             if (present is null)
                 await PullAsync(name, target, ct);
@@ -74,9 +85,6 @@ internal static class ImageCopies
             return e.Message;
         }
     }
-
-    private static long TicksOf(string time) =>
-        DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var parsed) ? parsed.UtcTicks : 0;
 
     private static string Tagged(string name) =>
         name.Contains('@') || name.LastIndexOf(':') > name.LastIndexOf('/') ? name : $"{name}:latest";
