@@ -19,13 +19,13 @@ internal sealed class EventEndpoints(ApiContext context)
     private async Task StreamAsync(HttpContext http)
     {
         using var writer = new EventWriter(http);
-        if (!EngineEvents.AreWanted(http, context.Engines.For(http), ListFilters.Unchecked(http)))
+        if (!EngineEventFollower.AreWanted(http, context.Engines.For(http), ListFilters.Unchecked(http)))
         {
             await context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct));
             return;
         }
         using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
-        var engines = new EngineEvents(http, context, one => writer.WriteAsync(
+        var engines = new EngineEventFollower(http, context, one => writer.WriteAsync(
             buffer => Respond.Write(buffer, one, EngineJsonContext.Default.JsonNode), life.Token));
         List<Task> sources = [];
         try

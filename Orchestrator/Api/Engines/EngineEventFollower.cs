@@ -8,7 +8,7 @@ namespace Orchestrator.Api.Engines;
 
 /// <summary>Follows the events of engines for one client.</summary>
 /// <param name="send">may be called concurrently</param>
-internal sealed class EngineEvents(HttpContext http, ApiContext context, Func<JsonNode, Task> send)
+internal sealed class EngineEventFollower(HttpContext http, ApiContext context, Func<JsonNode, Task> send)
 {
     /// <summary>How soon the events of a node that joins or returns are followed.</summary>
     private static readonly TimeSpan Rescan = TimeSpan.FromSeconds(2);
