@@ -25,12 +25,12 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
 
     public static async Task RespondAsync(HttpContext http, ApiContext context)
     {
-        var (view, body) = (context.Engines.For(http), await EngineJson.ReadAsync(http));
+        var (view, body) = (context.Engines.For(http), await JsonTree.ReadAsync(http));
         var created = view.IsCluster
             ? await new ContainerCreation(http, context, view, new ContainerRequest(http.Argument("name"), body))
                 .RunAsync(http.RequestAborted)
             : await EngineContainers.CreateAsync(http, context, view.Local, body, http.RequestAborted);
-        await EngineJson.RespondAsync(http, created, StatusCodes.Status201Created);
+        await JsonTree.RespondAsync(http, created, StatusCodes.Status201Created);
     }
 
     private async Task<JsonNode> RunAsync(CancellationToken ct)

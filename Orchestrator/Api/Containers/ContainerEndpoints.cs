@@ -77,15 +77,15 @@ internal sealed class ContainerEndpoints(ApiContext context)
             view.Clients.Remember(found.Text("Id"), engine);
             ContainerNodes.AddToInspected(found, engine.Node!);
         }
-        await EngineJson.RespondAsync(http, found);
+        await JsonTree.RespondAsync(http, found);
     }
 
     private static async Task CreateExecAsync(HttpContext http, LocatedContainer container, string target)
     {
         var created = await container.Engine.CallAsync(
-            HttpMethod.Post, target, await EngineJson.ReadAsync(http), http.RequestAborted, http.Version());
+            HttpMethod.Post, target, await JsonTree.ReadAsync(http), http.RequestAborted, http.Version());
         container.View.Clients.Remember(created.Text("Id"), container.Engine);
-        await EngineJson.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
+        await JsonTree.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
     }
 
     private static Task RenameAsync(HttpContext http, LocatedContainer container, string target)

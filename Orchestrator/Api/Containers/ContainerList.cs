@@ -19,7 +19,7 @@ internal static class ContainerList
     {
         if (!view.IsCluster)
         {
-            await EngineJson.RespondAsync(http,
+            await JsonTree.RespondAsync(http,
                 view.Engines is [var local] ? (await ReadAsync(http, view, local, http.Target())).ToJson() : []);
             return;
         }
@@ -51,7 +51,7 @@ internal static class ContainerList
                 containers.Add(container);
             }
         var limit = int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : int.MaxValue;
-        await EngineJson.RespondAsync(
+        await JsonTree.RespondAsync(
             http, containers.OrderByDescending(container => container.Number("Created")).Take(limit).ToJson());
     }
 

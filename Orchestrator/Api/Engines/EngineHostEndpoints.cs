@@ -17,7 +17,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
     {
         // Without an engine, lists are empty and objects are missing: `docker inspect` tries every kind in turn.
         routes.MapGet("/plugins", http => context.Engines.Local is null
-            ? EngineJson.RespondAsync(http, new JsonArray())
+            ? JsonTree.RespondAsync(http, new JsonArray())
             : ForwardAsync(http)).Requires(Verb.Read, "engine-host");
         routes.MapGet("/plugins/{**id}", http => context.Engines.Local is null
             ? throw ApiException.Missing($"No such plugin: {http.RouteText("id").Split("/json")[0]}")

@@ -81,7 +81,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
                 image["Nodes"] = NodesOf(copies.Select(copy => copy.Engine));
                 return image;
             });
-        await EngineJson.RespondAsync(http, images.OrderByDescending(image => image.Number("Created")).ToJson());
+        await JsonTree.RespondAsync(http, images.OrderByDescending(image => image.Number("Created")).ToJson());
     }
 
     private async Task ReadAsync(HttpContext http)
@@ -100,7 +100,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         var image = Newest(results).Image;
         image["Nodes"] = NodesOf(
             results.Found.Where(found => found.Value.Text("Id") == image.Text("Id")).Select(found => found.Engine));
-        await EngineJson.RespondAsync(http, image);
+        await JsonTree.RespondAsync(http, image);
     }
 
     private async Task ForwardAsync(HttpContext http, string name)
@@ -133,7 +133,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             {
                 errors.Add($"{engine.Name}: {e.Message}");
             }
-        await EngineJson.RespondAsync(http, errors.Count == 0
+        await JsonTree.RespondAsync(http, errors.Count == 0
             ? removed.DistinctBy(entry => entry.ToJsonString()).ToJson()
             : throw ApiException.Conflict(string.Join("; ", errors)));
     }

@@ -46,7 +46,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             .Where(volume => filters["dangling"].Count == 0 && Fits(volume)));
         var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? []).Where(volume => Fits(volume)
             && filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", value => value is "true" or "1"));
-        await EngineJson.RespondAsync(http, new JsonObject
+        await JsonTree.RespondAsync(http, new JsonObject
         {
             ["Volumes"] = placed.Concat(lastKnown.Concat(unplaced).Select(Write)).ToJson(),
             ["Warnings"] = missing.IsEmpty ? null : missing.Select(node => node.Error).ToJson(),
@@ -62,13 +62,13 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, text);
         results.RequireUnique("volume", text);
-        await EngineJson.RespondAsync(http, results.Found is [var (engine, volume)] ? WithNode(volume, engine)
+        await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)] ? WithNode(volume, engine)
             : Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
     }
 
     private static async Task CreateAsync(HttpContext http, EngineView view)
     {
-        var (body, ct) = (await EngineJson.ReadAsync(http), http.RequestAborted);
+        var (body, ct) = (await JsonTree.ReadAsync(http), http.RequestAborted);
         var name = body.Text("Name");
         if (!view.IsCluster || name.Length == 0 || name.Contains('/'))
         {
@@ -94,7 +94,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         if (existing.IsEmpty)
             await view.Manager.UntilAcceptedAsync(
                 state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
-        await EngineJson.RespondAsync(
+        await JsonTree.RespondAsync(
             http,
             existing is [var first, ..] ? WithNode(first.Value, first.Engine) : Write(Unplaced(view, name) ?? volume),
             StatusCodes.Status201Created);

@@ -75,7 +75,7 @@ internal static class ImageCopies
             using var response = await engine.SendAsync(request, ct);
             await NodeEngine.RequireSuccessAsync(response, ct);
             await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
-                await response.Content.ReadAsStreamAsync(ct), EngineJsonContext.Default.JsonNode, true, ct))
+                await response.Content.ReadAsStreamAsync(ct), JsonTreeContext.Default.JsonNode, true, ct))
                 if (message.Field("errorDetail").Text("message") is { Length: > 0 } error)
                     return error;
             return null;

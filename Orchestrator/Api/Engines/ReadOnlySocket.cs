@@ -44,7 +44,7 @@ internal static class ReadOnlySocket
         if (buffer.Length == 0 || await JsonNode.ParseAsync(buffer) is not { } json)
             return;
         Redact(json);
-        await EngineJson.RespondAsync(http, json, http.Response.StatusCode);
+        await JsonTree.RespondAsync(http, json, http.Response.StatusCode);
     }
 
     public static void Redact(JsonNode? node)

@@ -26,7 +26,7 @@ internal sealed class EventEndpoints(ApiContext context)
         }
         using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var engines = new EngineEventFollower(http, context, one => writer.WriteAsync(
-            buffer => Respond.Write(buffer, one, EngineJsonContext.Default.JsonNode), life.Token));
+            buffer => Respond.Write(buffer, one, JsonTreeContext.Default.JsonNode), life.Token));
         List<Task> sources = [];
         try
         {

@@ -51,7 +51,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         }
         var info = await engine.GetAsync("/info", http.RequestAborted, http.Version());
         info["Swarm"] = JsonSerializer.SerializeToNode(own, WireJson.Default.InfoDto).Field("Swarm")?.DeepClone();
-        await EngineJson.RespondAsync(http, info);
+        await JsonTree.RespondAsync(http, info);
     }
 
     private async Task VersionAsync(HttpContext http)
@@ -63,7 +63,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         }
         var version = await engine.GetAsync("/version", http.RequestAborted);
         version["ApiVersion"] = ApiVersions.Text(await engine.VersionAsync(http.RequestAborted));
-        await EngineJson.RespondAsync(http, version);
+        await JsonTree.RespondAsync(http, version);
     }
 
     /// <summary>A task's socket identifies itself as the engine, because tools choose features by its version.

@@ -30,7 +30,7 @@ internal static class HostNetworks
         var id = (await engine.ListNetworksAsync(ct)).FirstOrDefault(network => network.IsNamed(text))?.Id ?? text;
         var found = ToClient(
             await engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", ct, http.Version()), context.Node);
-        await EngineJson.RespondAsync(http, scope.Length == 0 || scope == found.Text("Scope")
+        await JsonTree.RespondAsync(http, scope.Length == 0 || scope == found.Text("Scope")
             ? found
             : throw ApiException.Missing($"network {text} not found in the scope {scope}"));
     }
@@ -38,7 +38,7 @@ internal static class HostNetworks
     /// <param name="action"><c>connect</c> or <c>disconnect</c></param>
     public static async Task AttachAsync(HttpContext http, ApiContext context, string action)
     {
-        var (body, ct) = (await EngineJson.ReadAsync(http), http.RequestAborted);
+        var (body, ct) = (await JsonTree.ReadAsync(http), http.RequestAborted);
         var container = await ContainerLocator.FindAsync(context.Engines.For(http), body.Text("Container"), ct);
         var network = await NetworkIds.ToEngineAsync(
             container.Engine, context.Manager?.Store.Current, http.RouteText("id"), context.Time, ct);

@@ -11,15 +11,15 @@ namespace Orchestrator.Api.Engines;
 /// The engine's JSON as a tree, so that fields of any API version pass through unchanged. A missing field, or one of
 /// another type, reads as empty: the engine validates it.
 /// </summary>
-internal static class EngineJson
+internal static class JsonTree
 {
     public static Task<JsonObject> ReadAsync(HttpContext http) =>
-        RequestBody.ReadAsync(http, EngineJsonContext.Default.JsonObject);
+        RequestBody.ReadAsync(http, JsonTreeContext.Default.JsonObject);
 
     public static async Task RespondAsync(HttpContext http, JsonNode value, int status = StatusCodes.Status200OK)
     {
         using var buffer = new PooledBuffer();
-        Respond.Write(buffer, value, EngineJsonContext.Default.JsonNode);
+        Respond.Write(buffer, value, JsonTreeContext.Default.JsonNode);
         await Respond.BytesAsync(http, status, buffer.Written);
     }
 
@@ -70,4 +70,4 @@ internal static class EngineJson
 [JsonSourceGenerationOptions(AllowDuplicateProperties = false)]
 [JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(JsonNode))]
-internal sealed partial class EngineJsonContext : JsonSerializerContext;
+internal sealed partial class JsonTreeContext : JsonSerializerContext;
