@@ -46,6 +46,9 @@ public static class Formats
     /// <summary>An older manager would resolve a pushed tag in a registry.</summary>
     public const int PushedImages = Standalones;
 
+    /// <summary>Users, roles, namespaces, the security context, CA rotation and autolock.</summary>
+    public const int Teams = 12;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {
