@@ -132,7 +132,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         EngineLabels = told.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions
+        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0),
     };

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Backups;
 using Orchestrator.Api.Containers;
 using Orchestrator.Api.Engines;
@@ -16,11 +17,13 @@ using Orchestrator.Api.Metrics;
 using Orchestrator.Api.Networks;
 using Orchestrator.Api.Nodes;
 using Orchestrator.Api.Placements;
+using Orchestrator.Api.Quotas;
 using Orchestrator.Api.Secrets;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
+using Orchestrator.Api.Users;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Api.Webhooks;
 using Orchestrator.Security.Access;
@@ -30,11 +33,13 @@ namespace Orchestrator.Api;
 /// <summary>The Docker Engine API, and swarmnet's own routes.</summary>
 public static class ApiApplication
 {
-    /// <summary>Builds the API listener, which authenticates with <see cref="ApiAuthenticator"/>.</summary>
+    /// <summary>Builds the API listener, on local sockets or over TLS. Only the authenticator differs.</summary>
     public static void Map(WebApplication app, ApiContext context, TimeProvider time)
     {
+        app.Use(NamespacePrefix.RemoveAsync);
         UseRequestGate(app, context); // before routing: it removes the API version from the path
         app.UseAccessControl();
+        app.Use(next => new CredentialMonitor(next, context).InvokeAsync);
         app.Use(ReadOnlySocket.FilterAsync);
         UseFreshnessGate(app, context);
         MapRoutes(app, context, time);
@@ -89,6 +94,11 @@ public static class ApiApplication
         new WebUiTokenEndpoints(context).Map(app);
         new EventWebhookEndpoints(context).Map(app);
         new DeployWebhookEndpoints(context).Map(app);
+        new IdentityEndpoint(context).Map(app);
+        new UserEndpoints(context).Map(app);
+        new RoleEndpoints(context).Map(app);
+        new NamespaceEndpoints(context).Map(app);
+        new AccessSettingsEndpoints(context).Map(app);
     }
 
     /// <summary>Builds the metrics listener, which authenticates with <see cref="MetricsAuthenticator"/>.</summary>

@@ -1,11 +1,16 @@
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Access;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Metrics;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tokens;
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
+using Orchestrator.Security.Access;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api;
 
@@ -52,12 +57,17 @@ public sealed class ApiContext : IDisposable
     /// </summary>
     public string? HookAddress { get; set; }
 
+    /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
+    public int? TlsPort { get; set; }
+
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     internal EngineDirectory Engines { get; }
 
     /// <summary>Held while a standalone container is placed.</summary>
     internal SemaphoreSlim Placing { get; } = new(1);
+
+    internal LoginLimiter FailedLogins { get; } = new();
 
     internal TlsInfoMapper TlsInfo { get; } = new();
 
@@ -74,8 +84,22 @@ public sealed class ApiContext : IDisposable
         _managing.Dispose();
     }
 
+    /// <summary>The manager on behalf of the request's caller; null unless this node is an active manager.</summary>
+    /// <exception cref="ApiException">the request's namespace does not exist</exception>
+    internal ManagerContext? ManagerFor(HttpContext http)
+    {
+        if (Manager is not { } manager)
+            return null;
+        var caller = Caller.Of(http);
+        if (caller.Namespace != Namespaces.Default
+            && !manager.Store.Current.All(StoredKinds.Namespaces).ContainsKey(caller.Namespace))
+            throw ApiException.Bad($"namespace {caller.Namespace} does not exist: see swarmnet namespace ls");
+        return manager with { Caller = caller, Audit = http.Features.Get<AuditTarget>() };
+    }
+
     /// <exception cref="ApiException">this node is not an active manager</exception>
-    internal ManagerContext RequireManager() => Manager ?? throw NodeRefusals.NotManager(Node.Status);
+    internal ManagerContext RequireManager(HttpContext http) =>
+        ManagerFor(http) ?? throw NodeRefusals.NotManager(Node.Status);
 
     /// <summary>
     /// For an answer that goes on. Nothing new comes to a node that is no manager any more, so the connection breaks
@@ -85,7 +109,7 @@ public sealed class ApiContext : IDisposable
     internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> answer)
     {
         var managing = _managing; // first: it may be too old for the manager, but never too new
-        var manager = RequireManager();
+        var manager = RequireManager(http);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, managing.Token);
         try
         {

@@ -17,6 +17,9 @@ public sealed class ApiException(int status, string message, string? code = null
     public static ApiException Bad(string message, string? code = null) =>
         new(StatusCodes.Status400BadRequest, message, code);
 
+    public static ApiException Forbidden(string message, string? code = null) =>
+        new(StatusCodes.Status403Forbidden, message, code);
+
     public static ApiException Missing(string message) => new(StatusCodes.Status404NotFound, message);
 
     public static ApiException Conflict(string message, string? code = null) =>

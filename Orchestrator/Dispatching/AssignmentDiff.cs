@@ -93,6 +93,7 @@ internal static class AssignmentDiff
             TaskId = task.Id,
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
+            Namespace = spec.Namespace,
             ServiceLabels = spec.Labels,
             Slot = task.Slot,
             NodeId = node,

@@ -162,6 +162,9 @@ public sealed record Assignment
     /// <summary>Volumes that hold data: the task does not start if one is missing.</summary>
     [Key(17)] public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(18)] public string Namespace { get; init; } = "";
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

@@ -51,6 +51,13 @@ public static class Defaults
 
     public const int ClusterPort = 2377;
 
+    /// <summary>Of the API over TLS, as Docker's.</summary>
+    public const int ApiPort = 2376;
+
+    /// <summary>In the certificate of every manager's TLS listener, so a client can verify it under any address.
+    /// </summary>
+    public const string ApiServerName = "swarmnet-api";
+
     /// <summary>TCP, of the host's own loopback unless another address is set.</summary>
     public const int PagePort = 2378;
 

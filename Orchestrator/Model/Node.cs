@@ -149,6 +149,9 @@ public enum AgentAbilities
 
     /// <summary>It applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
     TaskSockets = 1024,
+
+    /// <summary>It separates the volumes and networks of namespaces, and applies the whole security context.</summary>
+    Teams = 4096,
 }
 
 public enum NodeState

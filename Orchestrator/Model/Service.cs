@@ -4,7 +4,7 @@ namespace Orchestrator.Model;
 
 /// <summary>What a user wants to run, and the system's notes about it.</summary>
 [MessagePackObject]
-public sealed record Service : IStoreObject
+public sealed record Service : IStoreObject, INamespaced
 {
     [Key(0)] public required ServiceId Id { get; init; }
 
@@ -45,6 +45,8 @@ public sealed record Service : IStoreObject
 
     public string Key => Id.Value;
 
+    public string Namespace => Spec.Namespace;
+
     public string? UniqueName => Spec.Name;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
@@ -62,7 +64,7 @@ public sealed record ServiceRevision : IStoreObject
 
     [Key(3)] public required ServiceSpec Spec { get; init; }
 
-    /// <summary>What made it, when that was no person: <c>hook ID</c>.</summary>
+    /// <summary>The author: a user's name, or <c>hook ID</c>. Empty in a cluster without users.</summary>
     [Key(4)] public string MadeBy { get; init; } = "";
 
     public string Key => KeyOf(ServiceId, Number);

@@ -28,6 +28,9 @@ public sealed record ServiceSpec
     /// written, so schedules stored by earlier versions still require both. Not part of the API.
     /// </summary>
     [Key(7)] public bool MatchesEitherDay { get; init; }
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(8)] public string Namespace { get; init; } = "";
 }
 
 /// <summary>What one task of the service is.</summary>

@@ -20,6 +20,12 @@ namespace Orchestrator.Model;
 [Union(14, typeof(StandaloneContainer))]
 [Union(15, typeof(UnplacedVolume))]
 [Union(16, typeof(StandaloneSequence))]
+[Union(17, typeof(ClusterNamespace))]
+[Union(18, typeof(User))]
+[Union(19, typeof(CustomRole))]
+[Union(20, typeof(AccessSettings))]
+[Union(21, typeof(IdentityProvider))]
+[Union(22, typeof(ServiceAccount))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -54,6 +60,12 @@ public enum Table
     Standalones = 14,
     UnplacedVolumes = 15,
     StandaloneSequences = 16,
+    Namespaces = 17,
+    Users = 18,
+    Roles = 19,
+    AccessSettings = 20,
+    IdentityProviders = 21,
+    ServiceAccounts = 22,
 }
 
 /// <summary>System data of an object.</summary>

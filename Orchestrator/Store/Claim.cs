@@ -24,19 +24,47 @@ public static class Claim
     /// <summary>What all claims begin with that keep this secret or config in use.</summary>
     public static string OnFile(FileId file) => $"file/{file.Value}/";
 
+    /// <summary>The prefix of the claims that keep a namespace in use. Each leads to an object's key.</summary>
+    public static string OnNamespace(string name) => $"namespace/{name}/";
+
+    public static string OnRole(string name) => $"role/{name}/";
+
+    /// <summary>Leads from the digest of a certificate or token to its user.</summary>
+    public static string Credential(string digest) => $"credential/{digest}";
+
     /// <summary>What all claims begin with that keep the object; null for what is not kept so.</summary>
     internal static string? On(IStoreObject value) => value switch
     {
         SwarmNetwork network => OnNetwork(network.Id),
         TaskFile file => OnFile(file.Id),
+        ClusterNamespace space => OnNamespace(space.Name),
+        CustomRole role => OnRole(role.Name),
         _ => null,
     };
 
     /// <summary>A service keeps its networks, also while it has no address there.</summary>
     private static string Use(string network, ServiceId service) => $"{OnNetwork(new(network))}{service.Value}";
 
-    internal static IEnumerable<string> Of(IStoreObject value) => value switch
+    internal static IEnumerable<string> Of(IStoreObject value) =>
+        value is INamespaced { Namespace.Length: > 0 } or IRoleHolder
+            ? OfResources(value).Concat(OfAccess(value))
+            : OfResources(value);
+
+    private static IEnumerable<string> OfAccess(IStoreObject value)
     {
+        var owner = $"{(int)Change.TableOf(value)}/{value.Key}";
+        if (value is INamespaced { Namespace: { Length: > 0 } space })
+            yield return OnNamespace(space) + owner;
+        foreach (var binding in (value as IRoleHolder)?.RoleBindings ?? [])
+        {
+            yield return OnRole(binding.Role) + owner;
+            yield return OnNamespace(binding.Namespace) + owner;
+        }
+    }
+
+    private static IEnumerable<string> OfResources(IStoreObject value) => value switch
+    {
+        User user => user.Credentials.Select(credential => Credential(credential.Digest)),
         Node { Number: not 0 } node => [Node(node.Number)],
         Service service => OfService(service),
         ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),

@@ -100,6 +100,7 @@ public static class Formats
 
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
+        { Namespace.Length: > 0 } => Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,
         { Template.Container.NamesFiles: true } => Secrets,
         { Template.Networks.IsEmpty: false } => Networks,

@@ -91,6 +91,9 @@ public sealed class StateSnapshot
     /// <summary>The cluster row; null before <c>init</c>.</summary>
     public Cluster? Cluster => Clusters.IsEmpty ? null : Clusters.First().Value;
 
+    /// <summary>Null until remote access or an image policy is first set up.</summary>
+    public AccessSettings? Access => All(StoredKinds.Access).GetValueOrDefault(AccessSettings.OnlyKey);
+
     public SilenceLimits SilenceLimits => SilenceLimits.Of(Cluster?.Spec, Nodes.Count);
 
     public Node? Node(NodeId id) => Nodes.GetValueOrDefault(id.Value);

@@ -87,11 +87,27 @@ internal static class StoredKinds
     public static readonly StoredKind<StandaloneSequence> StandaloneSequences =
         new(Table.StandaloneSequences, "placement sequence", Formats.Standalones);
 
+    public static readonly StoredKind<ClusterNamespace> Namespaces = new(Table.Namespaces, "namespace", Formats.Teams);
+
+    public static readonly StoredKind<User> Users = new(Table.Users, "user", Formats.Teams);
+
+    public static readonly StoredKind<CustomRole> Roles = new(Table.Roles, "role", Formats.Teams);
+
+    public static readonly StoredKind<AccessSettings> Access =
+        new(Table.AccessSettings, "access setting", Formats.Teams);
+
+    public static readonly StoredKind<IdentityProvider> IdentityProviders =
+        new(Table.IdentityProviders, "identity provider", Formats.Teams);
+
+    public static readonly StoredKind<ServiceAccount> ServiceAccounts =
+        new(Table.ServiceAccounts, "service account", Formats.Teams);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
-        Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences,
+        Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
+        Users, Access, IdentityProviders, ServiceAccounts,
     ];
 
     /// <summary>Indexed by table number.</summary>

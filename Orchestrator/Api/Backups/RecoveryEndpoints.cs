@@ -46,7 +46,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
     /// </summary>
     private async Task BackupAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.BackupRequestDto);
         var passphrase = Passphrases.ForNew(request.Passphrase);
         var content = new ArrayBufferWriter<byte>();
@@ -62,7 +62,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
 
     /// <summary>Of this manager alone: each has a key of its own.</summary>
     private async Task RotateKeyAsync(HttpContext http) =>
-        await context.RequireManager().Group.RotateKeyAsync(http.RequestAborted);
+        await context.RequireManager(http).Group.RotateKeyAsync(http.RequestAborted);
 
     private async Task RestoreAsync(HttpContext http)
     {

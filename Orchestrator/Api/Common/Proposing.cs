@@ -1,3 +1,5 @@
+using Orchestrator.Api.Access;
+using Orchestrator.Api.Quotas;
 using Orchestrator.Consensus;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
@@ -8,6 +10,9 @@ internal static class Proposing
 {
     /// <summary>Other writers may win a few times in a row; not for ever.</summary>
     private const int Attempts = 20;
+
+    /// <summary>The leader's own writes win every race against a follower's for as long as they keep coming.</summary>
+    private const int AttemptsUnderQuota = 1000;
 
     public static Task<Applied> ProposeAsync(
         this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
@@ -22,13 +27,33 @@ internal static class Proposing
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = Attempts)
     {
+        if (!QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
+        {
+            await RetryAsync(manager, decide, attempts, ct);
+            return;
+        }
+        await manager.QuotaWrites.WaitAsync(ct);
+        try
+        {
+            await RetryAsync(manager, decide, Math.Max(attempts, AttemptsUnderQuota), ct);
+        }
+        finally
+        {
+            manager.QuotaWrites.Release();
+        }
+    }
+
+    private static async Task RetryAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, int attempts, CancellationToken ct)
+    {
         var subject = "";
         for (var attempt = 0; attempt < attempts; attempt++)
         {
-            ImmutableArray<Change> changes = [.. decide(manager.Store.Current)];
+            var state = manager.State;
+            ImmutableArray<Change> changes = [.. decide(state)];
             if (changes.IsEmpty)
                 return;
-            var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
+            var applied = await manager.ProposeAsync(WriteAdmission.Admit(manager, state, changes).AsSpan(), ct);
             if (applied.Accepted)
                 return;
             subject = applied.Refusal?.Subject ?? "";

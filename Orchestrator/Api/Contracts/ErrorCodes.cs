@@ -33,6 +33,7 @@ public static class ErrorCodes
     public const string UpgradeRequired = "upgrade_required";
     public const string EngineUnreachable = "engine_unreachable";
     public const string NoSuitableNode = "no_suitable_node";
+    public const string QuotaExceeded = "quota_exceeded";
 
     /// <summary>The code of an error that has no more specific one.</summary>
     public static string OfStatus(int status) => status switch

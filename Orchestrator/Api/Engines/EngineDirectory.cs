@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 
@@ -78,7 +79,8 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
     }
 
     private NodeEngine Remote(NodeId node) => _remote.GetValueOrDefault(node) ?? (_remote[node] = new NodeEngine(
-        async ct => await context.RequireManager().Streams.OpenAsync(node, new EngineStreamRequest(), ct),
+        async ct => await (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status))
+            .Streams.OpenAsync(node, new EngineStreamRequest(), ct),
         context.Time));
 
     /// <summary>Discards writes after the engine has closed: its early error response must still be read.</summary>

@@ -61,7 +61,7 @@ internal sealed class EventEndpoints(ApiContext context)
         using var end = EndAt(until, manager.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, end.Token);
         var place = http.Place("after")
-            ?? (since is null ? EventPlace.Behind(manager.Store.Current.Index) : EventPlace.Beginning);
+            ?? (since is null ? EventPlace.Behind(manager.State.Index) : EventPlace.Beginning);
         await writer.BeginAsync();
         try
         {

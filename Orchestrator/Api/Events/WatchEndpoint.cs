@@ -31,7 +31,7 @@ internal sealed class WatchEndpoint(ApiContext context)
         http.Response.Headers.CacheControl = "no-store";
         await Respond.BeginAsync(http, "text/event-stream");
         using var timer = new PeriodicTimer(Pause, manager.Time);
-        var (state, group) = (manager.Store.Current, manager.Group.Status);
+        var (state, group) = (manager.State, manager.Group.Status);
         await SendAsync(http, WatchMapper.Whole(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
         var silent = 0;
         while (await timer.WaitForNextTickAsync(ct))

@@ -1,5 +1,7 @@
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Tokens;
+using Orchestrator.Security;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Http;
@@ -16,27 +18,34 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
     /// <summary>Distinguishes a missing permission from a handler's own 403, such as a registry's.</summary>
     public const string DeniedHeader = "X-Swarmnet-Denied";
 
-    private static readonly Caller Local = new("local administrator", AccessRole.Admin);
     private static readonly Caller ReadOnlyTask = new("a read-only socket", AccessRole.ReadOnlySocket);
 
     public ValueTask<Caller> AuthenticateAsync(HttpContext http)
     {
         if (RawConnection.KindOf(http) == ApiSocketKind.ReadOnlyTask)
-            return new(ReadOnlyTask);
+            return NamespacePrefix.Selected(http) is null
+                ? new(ReadOnlyTask)
+                : throw ApiException.Forbidden("a read-only socket cannot select a namespace");
+        var selected = NamespacePrefix.Selected(http);
         if (!http.Request.Headers.TryGetValue(TokenHeader, out var text))
-            return new(Local);
+            return new(Caller.Local.In(selected));
+        if (AccessToken.TryParse(text.ToString()) is null)
+            return UserAuthentication.AuthenticateAsync(http, context, text.ToString());
         return new(WebUiTokens.Verify(context, text.ToString()) is { } token
             ? WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiCommand)
+                .In(selected)
             : Caller.Anonymous);
     }
 
-    public Task DenyAsync(HttpContext http, Caller caller)
+    public Task DenyAsync(HttpContext http, Caller caller) => caller == Caller.Anonymous
+        ? UserAuthentication.RejectAsync(http) ?? WebUiTokens.RejectAsync(http, context)
+        : ForbidAsync(http, caller);
+
+    public static Task ForbidAsync(HttpContext http, Caller caller)
     {
-        if (caller == Caller.Anonymous)
-            return WebUiTokens.RejectAsync(http, context);
         http.Response.Headers[DeniedHeader] = "true";
         return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, http.RequiredPermission() is { } permission
-            ? $"{caller.Name} lacks the permission \"{permission}\""
+            ? caller.Lacks(permission)
             : "this route declares no permission");
     }
 }

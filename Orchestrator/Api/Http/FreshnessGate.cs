@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Api.Access;
 using Orchestrator.Primitives;
 using Orchestrator.Security.Access;
 
@@ -23,7 +24,7 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
 
     private static bool NeedsFreshState(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<AnswersAlways>() is null && !AllowsStale(http)
-        && !IsAboutThisHost(http);
+        && !IsAboutThisHost(http) && http.Features.Get<UserSession>() is null; // authentication has confirmed it
 
     /// <summary>Tools on a task's socket follow this host's containers, which must work without a quorum.</summary>
     private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own

@@ -35,7 +35,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).Store.Current;
         var needed = ImageCatalog.Needed(state).Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
         IReadOnlyList<PushedImageDto> images =
         [
@@ -59,7 +59,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private async Task PlanAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = RequirePushed(request.Image);
@@ -86,7 +86,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private async Task PushAsync(HttpContext http)
     {
-        var (manager, ct) = (context.RequireManager(), http.RequestAborted);
+        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         LongBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
@@ -110,7 +110,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private async Task UntagAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
             throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
         var tag = PushedReference.TagOf(name);
@@ -132,7 +132,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 
     private async Task PruneAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var request = new ImageStreamRequest { Operation = ImageOperation.Prune, MinAge = MinAge(http) };
         var awaiting = ImageCatalog.AwaitingDeployment(manager.Store.Current);
         var results = await OnEachAsync(

@@ -25,7 +25,7 @@ internal sealed class ImageEndpoints(ApiContext context)
     /// </summary>
     private async Task FindAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         if (!state.Nodes.Values.Any(node => node.Description.RunsImages))
             throw ApiException.NotImplemented("the nodes of this cluster run plain processes, not images");
         var name = http.RouteText("name");

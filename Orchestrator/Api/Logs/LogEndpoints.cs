@@ -24,7 +24,7 @@ internal sealed class LogEndpoints(ApiContext context)
 
     private static Task ServiceAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
-        var service = Lookups.Service(manager.Store.Current, http.RouteText("id"));
+        var service = Lookups.Service(manager.State, http.RouteText("id"));
         return ServicesAsync(http, manager, [service.Id], service.Spec.Template.Container.Tty, ct);
     }
 
@@ -34,7 +34,7 @@ internal sealed class LogEndpoints(ApiContext context)
         var stack = http.RouteText("id");
         ImmutableArray<ServiceId> services =
         [
-            .. manager.Store.Current.Services.Values
+            .. manager.State.Services.Values
                 .Where(service => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
                 .Select(service => service.Id),
         ];
@@ -55,7 +55,7 @@ internal sealed class LogEndpoints(ApiContext context)
 
     private static Task TaskAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
-        var state = manager.Store.Current;
+        var state = manager.State;
         var task = Lookups.Task(state, http.RouteText("id"));
         var options = LogRequestReader.Options(http);
         return Response(http, manager, state.SpecOf(task).Template.Container.Tty, options)

@@ -23,7 +23,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     public string Only { get; init; } = "";
 
     /// <summary>False when <see cref="Only"/> fits none: what is asked for may be mistyped.</summary>
-    public bool HasTasks => Only.Length == 0 || TasksIn(manager.Store.Current).Any(IsWanted);
+    public bool HasTasks => Only.Length == 0 || TasksIn(manager.State).Any(IsWanted);
 
     public async IAsyncEnumerable<LogLine> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
@@ -49,7 +49,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
     }
 
-    private IReadOnlyList<ServiceTask> All() => New(TasksIn(manager.Store.Current));
+    private IReadOnlyList<ServiceTask> All() => New(TasksIn(manager.State));
 
     private IEnumerable<ServiceTask> TasksIn(StateSnapshot state) =>
         services.SelectMany(service => state.TasksOf(service).Values);
@@ -76,7 +76,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
 
     private async Task StartReadersAsync(List<Task> readers, CancellationTokenSource stop)
     {
-        var first = manager.Store.Current;
+        var first = manager.State;
         readers.Add(PumpAsync(New(TasksIn(first)), options, stop));
         var fromStart = options with { Tail = -1, Since = null };
         await foreach (var change in manager.Store.WatchAsync(first.Index, stop.Token))
@@ -122,7 +122,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         || Only == task.Slot.ToString(CultureInfo.InvariantCulture)
         || (!Only.All(char.IsAsciiDigit) && task.Key.StartsWith(Only, StringComparison.Ordinal)) // 7 is a slot
         || (task.NodeId is { } node && (node.Value == Only
-            || manager.Store.Current.Node(node)?.Description.Hostname == Only));
+            || manager.State.Node(node)?.Description.Hostname == Only));
 
     private static bool HasLog(ServiceTask task) =>
         task.NodeId is not null && task.Status.State >= TaskState.Starting && task.Status.State != TaskState.Rejected;

@@ -61,7 +61,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task<NetworkDto?> FindLocalAsync(string text, CancellationToken ct)
     {
         if (context.Node.Networks is not { } engine
-            || (context.Manager is { } manager && Lookups.HasNetwork(manager.Store.Current, text)))
+            || (context.Manager is { } manager && Lookups.HasNetwork(manager.State, text)))
             return null;
         return (await engine.ListAsync(ct)).FirstOrDefault(network => network.Name == text
             || (text.Length >= PredefinedNetworks.ShortId && network.Id.StartsWith(text, StringComparison.Ordinal)));
@@ -71,7 +71,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         if (scope == PredefinedNetworks.LocalScope)
             throw ApiException.Missing($"network {name} not found in the scope {scope}");
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         return NetworkMapper.Write(
             state, Lookups.Network(state, name), context.Node.Status.NodeId, http.Flag("verbose"));
     }
@@ -90,7 +90,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         }
         var created = context.Node.Networks is { } engine && NetworkMapper.IsOfOneEngine(network)
             ? await CreateLocalAsync(engine, network, http.RequestAborted)
-            : await CreateAsync(network, http.RequestAborted);
+            : await CreateAsync(http, network);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
     }
@@ -109,12 +109,12 @@ internal sealed class NetworkEndpoints(ApiContext context)
             Attachable = network.Attachable || Wire.Texts(network.Labels).ContainsKey("com.docker.compose.project"),
         };
 
-    private async Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct)
+    private async Task<NetworkCreateResponseDto> CreateAsync(HttpContext http, NetworkCreateDto network)
     {
-        var manager = context.RequireManager();
+        var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         var spec = NetworkMapper.Read(network);
         var id = await NetworkWrites.CreateAsync(manager, spec, ct);
-        var warning = SpecWarnings.Of(spec, manager.Store.Current);
+        var warning = SpecWarnings.Of(spec, manager.State);
 
         // The caller's next command may be `docker run --network`.
         if (spec is { Attachable: true, Driver: NetworkSpec.Overlay } && context.Node.Networks is { } engine
@@ -126,7 +126,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private Task<NetworkCreateResponseDto> CreateLocalAsync(
         ILocalNetworks engine, NetworkCreateDto network, CancellationToken ct) =>
-        context.Manager is { } manager && Lookups.HasNetwork(manager.Store.Current, network.Name ?? "")
+        context.Manager is { } manager && Lookups.HasNetwork(manager.State, network.Name ?? "")
             ? throw ApiException.Conflict($"network with name {network.Name} already exists")
             : engine.CreateAsync(network, ct);
 
@@ -145,7 +145,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (await FindLocalAsync(name, http.RequestAborted) is { } local)
             await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
         else
-            await NetworkWrites.RemoveAsync(context.RequireManager(), name, http.RequestAborted);
+            await NetworkWrites.RemoveAsync(context.RequireManager(http), name, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
@@ -156,7 +156,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             await host.ForwardAsync(http);
             return;
         }
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var filter = new PruneFilter(
             ListFilters.Of(http, "label", "label!", "until", "dangling"), manager.Time.GetUtcNow());
         var removed = await NetworkWrites.PruneAsync(manager, filter.Fits, http.RequestAborted);

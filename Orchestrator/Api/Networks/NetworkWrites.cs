@@ -38,7 +38,7 @@ internal static class NetworkWrites
 
     public static async Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct)
     {
-        var id = Lookups.Network(manager.Store.Current, name).Id;
+        var id = Lookups.Network(manager.State, name).Id;
         await TasksStopAsync(manager, id, ct);
         await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
@@ -49,7 +49,7 @@ internal static class NetworkWrites
     public static async Task<ImmutableArray<string>> PruneAsync(
         ManagerContext manager, Func<SwarmNetwork, bool> mayGo, CancellationToken ct)
     {
-        ImmutableArray<SwarmNetwork> unused = [.. Unused(manager.Store.Current)];
+        ImmutableArray<SwarmNetwork> unused = [.. Unused(manager.State)];
         if (!unused.IsEmpty)
             await manager.UntilAcceptedAsync(state => (unused = [.. Unused(state)]).Select(Change.Delete), ct);
         return [.. unused.Select(network => network.Spec.Name)];
@@ -71,7 +71,7 @@ internal static class NetworkWrites
     /// <summary>Completes when no task that is to stop holds the network, or when waiting is of no use.</summary>
     private static async Task TasksStopAsync(ManagerContext manager, NetworkId network, CancellationToken ct)
     {
-        if (!IsStopping(manager.Store.Current, network))
+        if (!IsStopping(manager.State, network))
             return;
         using var patience = new CancellationTokenSource(Patience, manager.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, ct);

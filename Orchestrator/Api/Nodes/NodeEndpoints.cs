@@ -23,8 +23,8 @@ internal sealed class NodeEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
-        var state = manager.Store.Current;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         if (http.Argument("filters").Length == 0)
             return Respond.BytesAsync(http, StatusCodes.Status200OK,
                 _all.Get(state, context.TlsInfo.Write(state.Cluster), manager.Group.Status));
@@ -34,15 +34,15 @@ internal sealed class NodeEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
-        var state = manager.Store.Current;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         var node = Lookups.Node(state, http.RouteText("id"));
         return Respond.JsonAsync(http, Mapper(manager, state).Write(node), WireJson.Default.NodeDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var target = new NodeVersion(http.RouteText("id"), http.ObjectVersion("node"));
         var spec = NodeMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
         await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
@@ -51,7 +51,7 @@ internal sealed class NodeEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         await NodeWrites.RemoveAsync(manager, http.RouteText("id"), http.Flag("force"), http.RequestAborted);
         await Respond.EmptyAsync(http);
     }

@@ -25,14 +25,12 @@ internal sealed class ExplainEndpoints(ApiContext context)
         routes.MapPost("/swarmnet/v1/explain/services", PlanServiceAsync).OnlyReads().Requires(Verb.Plan, "service");
     }
 
-    private StateSnapshot State => context.RequireManager().Store.Current;
-
-    private DateTimeOffset Now => context.RequireManager().Time.GetUtcNow();
+    private DateTimeOffset Now => context.Time.GetUtcNow();
 
     /// <summary>What waits of its newest template, else of an older one, else what would come next.</summary>
     private Task ExplainServiceAsync(HttpContext http)
     {
-        var state = State;
+        var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
         WaitingTasks[] all = [.. WaitingTasks.Of(state, service.Id)];
         var waiting = all.FirstOrDefault(tasks => tasks.Revision.Number == service.TemplateRevision)
@@ -57,7 +55,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private Task ExplainTaskAsync(HttpContext http)
     {
-        var state = State;
+        var state = context.RequireManager(http).State;
         var task = Lookups.Task(state, http.RouteText("id"));
         var revision = state.Revision(task.ServiceId, task.Revision);
         var next = state.IsUnplaced(task) && revision is not null
@@ -72,7 +70,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private Task ExplainNodeAsync(HttpContext http)
     {
-        var state = State;
+        var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id"));
         return Respond.JsonAsync(
             http, ExplainMapper.Write(NodeExplanation.Of(state, node, Now)), WireJson.Default.NodeExplanationDto);
@@ -80,10 +78,10 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private async Task PlanServiceAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var plan = ServiceWrites.Plan(manager, spec);
         await Respond.JsonAsync(
-            http, ExplainMapper.Write(plan, SpecWarnings.Of(spec, State)), WireJson.Default.PlacementPlanDto);
+            http, ExplainMapper.Write(plan, SpecWarnings.Of(spec, manager.State)), WireJson.Default.PlacementPlanDto);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class RebalanceEndpoints(ApiContext context)
 
     private async Task RebalanceAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.RebalanceRequestDto);
         var most = request.MaxMoves ?? UsualMoves;
         if (most is < 1 or > MostMoves)

@@ -21,7 +21,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         var file = kind.Find(state, http.RouteText("id"));
         return Respond.JsonAsync(
             http, TaskFileMapper.WriteVersions(state, file), WireJson.Default.IReadOnlyListFileVersionDto);
@@ -29,7 +29,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
 
     private async Task AddAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
         await AnswerAsync(http, await FileVersionWrites.AddAsync(
             manager, kind, http.RouteText("id"), present => TaskFileMapper.ReadNext(kind, present, sent),
@@ -37,7 +37,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
     }
 
     private async Task RollBackAsync(HttpContext http) => await AnswerAsync(http, await FileVersionWrites.RollBackAsync(
-        context.RequireManager(), kind, http.RouteText("id"), http.Number("to", "version"), http.RequestAborted));
+        context.RequireManager(http), kind, http.RouteText("id"), http.Number("to", "version"), http.RequestAborted));
 
     private static Task AnswerAsync(HttpContext http, (FileId Id, bool IsNew) newest) => Respond.JsonAsync(
         http, newest.IsNew ? StatusCodes.Status201Created : StatusCodes.Status200OK,

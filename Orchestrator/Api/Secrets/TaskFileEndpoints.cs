@@ -23,20 +23,20 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         IReadOnlyList<TaskFileDto> list = [.. TaskFileList.Find(kind, state, http).Select(TaskFileMapper.Write)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskFileDto);
     }
 
     private Task InspectAsync(HttpContext http)
     {
-        var file = kind.Find(context.RequireManager().Store.Current, http.RouteText("id"));
+        var file = kind.Find(context.RequireManager(http).State, http.RouteText("id"));
         return Respond.JsonAsync(http, TaskFileMapper.Write(file), WireJson.Default.TaskFileDto);
     }
 
     private async Task CreateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var file = await ReadAsync(http, FileId.From(manager.Ids.Next()));
         await TaskFileWrites.CreateAsync(manager, kind, file, http.RequestAborted);
         await Respond.JsonAsync(
@@ -46,7 +46,7 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var (name, version) = (http.RouteText("id"), http.ObjectVersion(kind.Name));
         var wanted = await ReadAsync(http, FileId.From(name));
         await TaskFileWrites.UpdateAsync(manager, kind, wanted, version, http.RequestAborted).ThenEmptyAsync(http);
@@ -54,7 +54,7 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await TaskFileWrites.RemoveAsync(context.RequireManager(), kind, http.RouteText("id"), http.RequestAborted);
+        await TaskFileWrites.RemoveAsync(context.RequireManager(http), kind, http.RouteText("id"), http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 

@@ -19,7 +19,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     {
         while (true)
         {
-            var service = manager.Store.Current.Service(hook.ServiceId) ?? throw Gone(hook);
+            var service = manager.State.Service(hook.ServiceId) ?? throw Gone(hook);
             var before = service.Spec.Template.Container.Image;
             var wanted = Wanted(service.Spec, tag, named);
             var found = await ResolveAsync(service, wanted, mayStayOpen: tag.Length + named.Length > 0, ct);
@@ -41,7 +41,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private ImageName Wanted(ServiceSpec spec, string tag, string named)
     {
         var text = spec.Template.Container.Image;
-        if (!manager.Store.Current.Nodes.Values.Any(node => node.Description.RunsImages)
+        if (!manager.State.Nodes.Values.Any(node => node.Description.RunsImages)
             || !ImageName.TryParse(text, out var present))
             throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
         if (named.Length > 0)
@@ -71,7 +71,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private async Task<Resolved> ResolveAsync(
         Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
     {
-        var pushed = ImageCatalog.Find(manager.Store.Current, wanted);
+        var pushed = ImageCatalog.Find(manager.State, wanted);
         // Images that somebody brings to the nodes have no digest of a registry by which they are found.
         var nodesHaveIt = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (nodesHaveIt && !mayStayOpen)

@@ -20,16 +20,16 @@ internal sealed class RevisionEndpoints(ApiContext context)
         routes.MapPost($"{Service}/changes", PlanAsync).OnlyReads().Requires(Verb.Plan, "service");
         routes.MapPost($"{Service}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
         routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
-            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http))
+            context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
             .Requires(Verb.Update, "service");
         routes.MapPost($"{Service}/abort", http => ServiceWrites.AbortAsync(
-            context.RequireManager(), Target(http), http.RequestAborted).ThenEmptyAsync(http))
+            context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
             .Requires(Verb.Update, "service");
     }
 
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
         return Respond.JsonAsync(
             http, RevisionMapper.Write(state, service), WireJson.Default.IReadOnlyListRevisionDto);
@@ -37,21 +37,21 @@ internal sealed class RevisionEndpoints(ApiContext context)
 
     private async Task PlanAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var old = Lookups.Service(manager.Store.Current, http.RouteText("id"));
+        var old = Lookups.Service(manager.State, http.RouteText("id"));
         KeptDetails.Keep(body, old.Spec);
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
         await Respond.JsonAsync(
-            http, RevisionMapper.Write(state, old, next, SpecWarnings.Of(spec, manager.Store.Current)),
+            http, RevisionMapper.Write(state, old, next, SpecWarnings.Of(spec, manager.State)),
             WireJson.Default.ServiceChangeDto);
     }
 
     private async Task RollBackAsync(HttpContext http)
     {
         var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
-        await ServiceWrites.RollBackAsync(context.RequireManager(), Target(http), number, http.RequestAborted)
+        await ServiceWrites.RollBackAsync(context.RequireManager(http), Target(http), number, http.RequestAborted)
             .ThenEmptyAsync(http);
     }
 

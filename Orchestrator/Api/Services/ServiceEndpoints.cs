@@ -24,8 +24,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
-        var (state, now) = (manager.Store.Current, manager.Time.GetUtcNow());
+        var manager = context.RequireManager(http);
+        var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var withStatus = http.Flag("status");
         var defaults = http.Flag("insertDefaults");
         IReadOnlyList<ServiceDto> list =
@@ -42,8 +42,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
-        var (state, now) = (manager.Store.Current, manager.Time.GetUtcNow());
+        var manager = context.RequireManager(http);
+        var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var service = Lookups.Service(state, http.RouteText("id"));
         var dto = ServiceMapper.Write(state, service, http.Flag("insertDefaults"), now);
         return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
@@ -51,9 +51,9 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
-        var before = manager.Store.Current;
+        var before = manager.State;
         var id = await ServiceWrites.CreateAsync(manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto { Id = id.Value, Warnings = SpecWarnings.Of(spec, before) },
@@ -62,7 +62,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var target = new ServiceVersion(http.RouteText("id"), http.ObjectVersion("service"));
         RequireKnown(http.Argument("registryAuthFrom"), "registryAuthFrom", "spec", "previous-spec");
         RequireKnown(http.Argument("rollback"), "rollback", "previous", "none");
@@ -74,9 +74,9 @@ internal sealed class ServiceEndpoints(ApiContext context)
         }
         else
         {
-            KeptDetails.Keep(body, Lookups.Service(manager.Store.Current, target.Name).Spec);
+            KeptDetails.Keep(body, Lookups.Service(manager.State, target.Name).Spec);
             var spec = ServiceSpecMapper.Read(body);
-            var before = manager.Store.Current;
+            var before = manager.State;
             await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http), http.RequestAborted);
             answer.Warnings = SpecWarnings.Of(spec, before);
         }
@@ -85,7 +85,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await ServiceWrites.RemoveAsync(context.RequireManager(), http.RouteText("id"), http.RequestAborted);
+        await ServiceWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
 

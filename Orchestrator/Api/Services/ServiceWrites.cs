@@ -29,8 +29,8 @@ internal static class ServiceWrites
     public static PlacementPlan Plan(ManagerContext manager, ServiceSpec spec)
     {
         var service = New(manager, spec, "");
-        var transaction = Transaction.Of([.. Creation(manager.Store.Current, service)]);
-        var state = StateStore.After(manager.Store.Current, transaction, out var refusal);
+        var transaction = Transaction.Of([.. Creation(manager.State, service)]);
+        var state = StateStore.After(manager.State, transaction, out var refusal);
         Invariant.Require(refusal is null,
             $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
         return PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow());
@@ -42,7 +42,7 @@ internal static class ServiceWrites
         if (spec.Name.Length == 0)
             spec = spec with { Name = ServiceNames.Of(id.Value) };
         SpecValidator.Check(spec);
-        spec = ImageCatalog.Pin(manager.Store.Current, JobSchedule.WithMeaning(spec, stored: null), stored: null);
+        spec = ImageCatalog.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
         RequireLevel(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
@@ -96,7 +96,7 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct)
     {
-        var stored = Lookups.Service(manager.Store.Current, target.Name).Spec;
+        var stored = Lookups.Service(manager.State, target.Name).Spec;
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
         RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
         return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec) with
@@ -138,7 +138,7 @@ internal static class ServiceWrites
     {
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
         RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
-        var state = manager.Store.Current;
+        var state = manager.State;
         var changes = Following(
             state, old, Changed(state, old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)

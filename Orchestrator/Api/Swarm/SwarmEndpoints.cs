@@ -24,7 +24,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var cluster = context.RequireManager().Store.Current.Cluster
+        var cluster = context.RequireManager(http).Store.Current.Cluster
             ?? throw ApiException.Unavailable("the cluster is not set up yet");
         var dto = ClusterMapper.Write(cluster, context.TlsInfo.Write(cluster), withTokens: true);
         return Respond.JsonAsync(http, dto, WireJson.Default.SwarmDto);
@@ -59,7 +59,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var version = http.ObjectVersion("swarm");
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.SwarmSpecDto);
         var rotation = new TokenRotation(http.Flag("rotateWorkerToken"), http.Flag("rotateManagerToken"));
@@ -70,7 +70,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
     /// <summary>Managers are never locked, so there is no key.</summary>
     private Task UnlockKeyAsync(HttpContext http)
     {
-        context.RequireManager();
+        context.RequireManager(http);
         return Respond.JsonAsync(http, new UnlockKeyDto(), WireJson.Default.UnlockKeyDto);
     }
 

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Security;
 using Orchestrator.Security.Access;
@@ -46,9 +47,11 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         // The same-origin policy does not cover WebSockets: any site could reach the API's loopback port.
         if (!isWebUi && http.Request.Headers.Origin.Count > 0)
             throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
-        var manager = context.RequireManager();
-        var state = manager.Store.Current;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         var task = TaskTargets.Find(state, http.RouteText("id"));
+        manager.Audit?.Name = TaskTargets.NameOf(state, task);
+        ServicePrivileges.RequireToEnter(manager, state, task);
         if (!http.WebSockets.IsWebSocketRequest)
         {
             var target = new TaskTargetDto { Id = task.Key, Name = TaskTargets.NameOf(state, task) };

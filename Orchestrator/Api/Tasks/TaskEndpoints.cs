@@ -18,7 +18,7 @@ internal sealed class TaskEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         var mapper = new TaskMapper(state);
         IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(mapper.Write)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskDto);
@@ -26,7 +26,7 @@ internal sealed class TaskEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         var task = Lookups.Task(state, http.RouteText("id"));
         return Respond.JsonAsync(http, new TaskMapper(state).Write(task), WireJson.Default.TaskDto);
     }

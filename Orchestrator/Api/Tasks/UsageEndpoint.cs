@@ -16,8 +16,8 @@ internal sealed class UsageEndpoint(ApiContext context)
 
     private async Task AnswerAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
-        var state = manager.Store.Current;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         ServiceTask[] running = [.. state.Tasks.Values.Where(task => task.Status.State == TaskState.Running)];
         var readings = await manager.Stats.ReadAsync(running, http.RequestAborted);
         await Respond.JsonAsync(http, UsageMapper.Write(state, running, readings), WireJson.Default.UsageDto);

@@ -29,7 +29,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var now = manager.Time.GetUtcNow();
         IReadOnlyList<PageTokenDto> list =
         [
@@ -41,7 +41,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
         ClusterLevel.Require(manager, Formats.Secrets, "web UI tokens");
         var life = request.Seconds == 0 ? UsualLife : LifeOf(request.Seconds);
@@ -72,7 +72,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var id = http.RouteText("id");
-        await context.RequireManager().UntilAcceptedAsync(
+        await context.RequireManager(http).UntilAcceptedAsync(
             state => state.PageTokens.TryGetValue(id, out var token)
                 ? [Change.Delete(token)]
                 : throw ApiException.Missing($"web UI token {id} not found"),

@@ -30,7 +30,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = RequireManager().Store.Current;
+        var state = RequireManager(http).State;
         var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
         IReadOnlyList<ClusterVolumeDto> list = [.. new VolumeView(state).Describe(volumes)];
         return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
@@ -38,7 +38,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var (state, name) = (RequireManager().Store.Current, http.RouteText("name"));
+        var (state, name) = (RequireManager(http).State, http.RouteText("name"));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
             .FirstOrDefault() ?? throw VolumeView.NotFound(name);
         return Respond.JsonAsync(http, volume, VolumeJson.Wire.ClusterVolumeDto);
@@ -46,7 +46,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)
     {
-        var manager = RequireManager();
+        var manager = RequireManager(http);
         await manager.UntilAcceptedAsync(
             state => decide(
                 new VolumeWrites(state, http.RouteText("name"), manager.Ids.Next(), manager.Time.GetUtcNow()),
@@ -55,9 +55,9 @@ internal sealed class VolumeEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private ManagerContext RequireManager()
+    private ManagerContext RequireManager(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         ClusterLevel.Require(manager, Formats.Volumes, "volume commands");
         return manager;
     }

@@ -21,7 +21,7 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
     /// <summary>Of all services, or of the one that is named.</summary>
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).State;
         var service = http.Argument("service") is { Length: > 0 } name ? Lookups.Service(state, name) : null;
         IReadOnlyList<ServiceHookDto> list =
         [
@@ -33,10 +33,10 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
 
     private async Task CreateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var (hook, secret) = await DeployWebhookWrites.CreateAsync(
             manager, http.Argument("service"), http.RequestAborted);
-        var answer = WebhookMapper.Write(hook, manager.Store.Current);
+        var answer = WebhookMapper.Write(hook, manager.State);
         answer.Path = DeployWebhookHandler.PathOf(secret);
         answer.Address = context.HookAddress;
         await Respond.JsonAsync(http, StatusCodes.Status201Created, answer, WireJson.Default.ServiceHookDto);
@@ -44,7 +44,7 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await DeployWebhookWrites.RemoveAsync(context.RequireManager(), http.RouteText("id"), http.RequestAborted);
+        await DeployWebhookWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 }

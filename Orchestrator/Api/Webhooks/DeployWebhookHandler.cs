@@ -58,12 +58,12 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
 
     private async Task UpdateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var hook = http.Features.GetRequiredFeature<ServiceHook>();
         // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
         if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
         {
-            var spec = (manager.Store.Current.Service(hook.ServiceId) ?? throw NotFound()).Spec;
+            var spec = (manager.State.Service(hook.ServiceId) ?? throw NotFound()).Spec;
             await Respond.JsonAsync(http, new ServiceHookAnswerDto
             {
                 Service = spec.Name, Image = spec.Template.Container.Image,

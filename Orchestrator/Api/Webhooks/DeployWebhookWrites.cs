@@ -21,7 +21,7 @@ internal static class DeployWebhookWrites
         {
             Id = HookId.From(token.Id),
             Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
-            ServiceId = Lookups.Service(manager.Store.Current, service).Id,
+            ServiceId = Lookups.Service(manager.State, service).Id,
             Hash = token.Digest(),
         };
         await manager.UntilAcceptedAsync(state =>

@@ -26,13 +26,13 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         IReadOnlyList<HookDto> list =
-            [.. context.RequireManager().Store.Current.Hooks.Values.Select(WebhookMapper.Write)];
+            [.. context.RequireManager(http).Store.Current.Hooks.Values.Select(WebhookMapper.Write)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListHookDto);
     }
 
     private async Task CreateAsync(HttpContext http)
     {
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
         var made = string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
         var id = HookId.From(manager.Ids.Next());
@@ -51,7 +51,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
 
     private Task RedeliverAsync(HttpContext http)
     {
-        var (manager, name) = (context.RequireManager(), http.RouteText("id"));
+        var (manager, name) = (context.RequireManager(http), http.RouteText("id"));
         var sending = (http.Place("place"), http.Place("from")) switch
         {
             ({ } place, null) => EventWebhookWrites.SendAgainAsync(manager, name, place, http.RequestAborted),
@@ -64,9 +64,9 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await EventWebhookWrites.RemoveAsync(context.RequireManager(), http.RouteText("id"), http.RequestAborted);
+        await EventWebhookWrites.RemoveAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager().Store.Current, http.RouteText("id"));
+    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager(http).Store.Current, http.RouteText("id"));
 }

@@ -19,7 +19,7 @@ internal sealed class WebhookAuthenticator(ApiContext context) : IAuthenticator
         if (!HttpMethods.IsPost(http.Request.Method) || !path.StartsWith(Prefix, StringComparison.Ordinal)
             || AccessToken.TryParse(path[Prefix.Length..]) is not { } secret)
             throw DeployWebhookHandler.NotFound();
-        var manager = context.RequireManager();
+        var manager = context.RequireManager(http);
         if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, http.RequestAborted))
             throw ApiException.Unavailable("the cluster currently has no leader: try again");
         var hook = DeployWebhookWrites.Find(manager.Store.Current, secret) ?? throw DeployWebhookHandler.NotFound();

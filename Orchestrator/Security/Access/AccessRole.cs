@@ -1,17 +1,20 @@
 namespace Orchestrator.Security.Access;
 
 /// <summary>A set of permissions. A new kind is open only to <see cref="Admin"/> until it is granted here.</summary>
-internal sealed class AccessRole
+internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
 {
-    private readonly HashSet<Permission> _grants;
-
-    private AccessRole(params IEnumerable<Permission>[] grants) => _grants = [.. grants.SelectMany(grant => grant)];
+    private readonly HashSet<Permission> _grants = [.. grants.SelectMany(grant => grant)];
 
     /// <summary>Has every permission.</summary>
     public static AccessRole Admin { get; } = new();
 
     /// <summary>What a caller needs before presenting a credential.</summary>
     public static AccessRole Anonymous { get; } = new(Grant(Verb.Read, "ca-certificate", "sign-in"));
+
+    /// <summary>Every authenticated user has it, in addition to the user's own roles.</summary>
+    public static AccessRole Authenticated { get; } = new(
+        Grant(Verb.Read, "api", "identity", "namespace", "web-ui-session"),
+        Grant(Verb.Create, "command"));
 
     public static AccessRole MetricsScraper { get; } = new(Grant(Verb.Read, "metric"));
 
@@ -21,12 +24,12 @@ internal sealed class AccessRole
 
     /// <summary>A read-only web UI token.</summary>
     public static AccessRole WebUiViewer { get; } = new(Grant(
-        Verb.Read, "config", "diagnosis", "event", "info", "log", "log-level", "network", "node", "overview", "secret",
-        "service", "task", "usage", "volume", "web-ui-session", "web-ui-token"));
+        Verb.Read, "config", "diagnosis", "event", "identity", "info", "log", "log-level", "namespace", "network",
+        "node", "overview", "secret", "service", "task", "usage", "volume", "web-ui-session", "web-ui-token"));
 
     /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals.</summary>
     public static AccessRole WebUiEditor { get; } =
-        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"));
+        new(WebUiViewer._grants, Grant(Verb.Create, "command", "exec"), HostAccess);
 
     /// <summary>A command that runs for a writable web UI token.</summary>
     public static AccessRole WebUiCommand { get; } = new(
@@ -36,7 +39,8 @@ internal sealed class AccessRole
         Grant(Verb.Update, "config", "node", "secret", "service"),
         Grant(Verb.Delete, "config", "network", "node", "secret", "service"),
         Grant(Verb.Plan, "service"),
-        Grant(Verb.Rollback, "service"));
+        Grant(Verb.Rollback, "service"),
+        HostAccess);
 
     /// <summary>A task with a read-only Docker socket. Its responses are also redacted.</summary>
     public static AccessRole ReadOnlySocket { get; } = new(Grant(
@@ -57,8 +61,12 @@ internal sealed class AccessRole
         Grant(Verb.Read, "log", "raft-link", "raft-member"),
         Grant(Verb.Create, "raft-stream", "stream-invitation"));
 
+    /// <summary>The permissions that a custom role could contain too.</summary>
+    public IEnumerable<Permission> Permissions => PermissionCatalog.All.Where(Allows);
+
+    private static IEnumerable<Permission> HostAccess => Grant(Verb.Use, [.. PermissionCatalog.HostKinds]);
+
     public bool Allows(Permission permission) => this == Admin || _grants.Contains(permission);
 
-    private static IEnumerable<Permission> Grant(Verb verb, params string[] kinds) =>
-        kinds.Select(kind => new Permission(verb, kind));
+    private static IEnumerable<Permission> Grant(Verb verb, params string[] kinds) => Permission.Each(verb, kinds);
 }

@@ -4,6 +4,9 @@ namespace Orchestrator.Security.Access;
 /// <param name="Kind">singular, in lower case: <c>service</c>, <c>join-token</c></param>
 internal sealed record Permission(Verb Verb, string Kind)
 {
+    public static IEnumerable<Permission> Each(Verb verb, params string[] kinds) =>
+        kinds.Select(kind => new Permission(verb, kind));
+
     public override string ToString() => $"{Verb.ToString().ToLowerInvariant()} {Kind}";
 }
 
@@ -21,4 +24,7 @@ internal enum Verb
 
     /// <summary>Delete all unused objects of a kind.</summary>
     Prune,
+
+    /// <summary>Create, change or enter a service that has a kind of access to its host.</summary>
+    Use,
 }

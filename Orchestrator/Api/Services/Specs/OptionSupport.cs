@@ -10,7 +10,7 @@ internal static class OptionSupport
 {
     public static void Require(ManagerContext manager, ServiceSpec spec)
     {
-        var state = manager.Store.Current;
+        var state = manager.State;
         foreach (var option in OptionRules.Active(spec))
         {
             var ability = option.RequiredNetworkAbility;

@@ -1,0 +1,33 @@
+using System.Net;
+using Orchestrator.Api.Common;
+using Orchestrator.Model;
+using Orchestrator.Security;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Access;
+
+internal static class AccessSetup
+{
+    /// <summary>Creates the API's CA and signing key, unless the cluster has them.</summary>
+    /// <param name="feature">in the plural, for the error while a manager is older</param>
+    public static Task EnsureAsync(ManagerContext manager, string feature, CancellationToken ct)
+    {
+        ClusterLevel.Require(manager, Formats.Teams, feature);
+        return manager.UntilAcceptedAsync(
+            state => state.Access is null ? [Change.Create(ApiAuthority.Create(manager.Time.GetUtcNow()))] : [], ct);
+    }
+
+    /// <summary>The <c>tcp://</c> addresses for clients. Managers are assumed to use this one's port.</summary>
+    public static string[] HostsOf(StateSnapshot state, ApiContext api)
+    {
+        var (self, port) = (api.Node.Status.NodeId, api.TlsPort ?? Defaults.ApiPort);
+        var addresses = state.Access?.Addresses is { IsEmpty: false } given
+            ? given
+            : state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager || node.Id == self)
+                .OrderBy(node => node.Id != self)
+                .Select(node => IPEndPoint.TryParse(node.ManagerAddress, out var cluster) ? cluster.Address : null)
+                .OfType<IPAddress>().Select(address => new IPEndPoint(address, port).ToString()).Distinct()
+                .DefaultIfEmpty($"{api.Node.Engine.Hostname}:{port}");
+        return [.. addresses.Select(address => $"tcp://{address}")];
+    }
+}

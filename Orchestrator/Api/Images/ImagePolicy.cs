@@ -1,0 +1,47 @@
+using Orchestrator.Model;
+using Orchestrator.Registries;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Images;
+
+/// <summary>Restricts images to <see cref="AccessSettings.AllowedRegistries"/>, for every caller. Pure.</summary>
+internal static class ImagePolicy
+{
+    /// <summary>Appended to an entry to parse it as an image name.</summary>
+    private const string Probe = "/x/x";
+
+    /// <param name="entry">a registry, optionally with a path: <c>ghcr.io/team</c></param>
+    /// <returns>the entry as it is stored</returns>
+    public static string Normalize(string entry)
+    {
+        var prefix = entry.TrimEnd('/');
+        var host = prefix.Split('/')[0];
+        return (host.AsSpan().ContainsAny('.', ':') || host == "localhost") && RepositoryOf(prefix + Probe) is { } name
+            && name.EndsWith(Probe, StringComparison.Ordinal)
+            ? name[..^Probe.Length]
+            : throw ApiException.Bad($"AllowedRegistries: '{entry}' is not a valid registry: expected a host with an "
+                + "optional path, such as ghcr.io/team or docker.io/library");
+    }
+
+    /// <summary>A service that keeps its image can still be scaled and changed after the list has changed.</summary>
+    public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        foreach (var change in changes)
+            if (change.Value is Service { Spec.Template.Container.Image: var image } service
+                && image != state.Service(service.Id)?.Spec.Template.Container.Image)
+                Require(state, image);
+    }
+
+    /// <exception cref="ApiException">the image comes from another registry</exception>
+    public static void Require(StateSnapshot state, string image)
+    {
+        if (state.Access?.AllowedRegistries is { IsEmpty: false } allowed && !(RepositoryOf(image) is { } name
+            && allowed.Any(entry => $"{name}/".StartsWith($"{entry}/", StringComparison.Ordinal))))
+            throw ApiException.Forbidden(
+                $"image {image} is not from an allowed registry: this cluster allows {string.Join(", ", allowed)}");
+    }
+
+    /// <returns><c>docker.io/library/nginx</c>; null for an image id, which names no registry</returns>
+    private static string? RepositoryOf(string image) =>
+        ImageName.TryParse(image, out var name) ? $"{name.Registry.ToLowerInvariant()}/{name.Path}" : null;
+}

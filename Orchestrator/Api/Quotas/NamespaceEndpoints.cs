@@ -1,0 +1,127 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Access;
+using Orchestrator.Api.Common;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Security.Access;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Quotas;
+
+/// <summary>Namespaces and their quotas.</summary>
+internal sealed class NamespaceEndpoints(ApiContext context)
+{
+    private const string Path = "/swarmnet/v1/namespaces";
+    private const int MaxNamespaces = 1000;
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapGet(Path, ListAsync).Requires(Verb.Read, "namespace");
+        routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "namespace");
+        routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "namespace");
+        routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "namespace");
+    }
+
+    /// <summary>Only those in which the caller has a role. The request's own namespace need not exist.</summary>
+    private Task ListAsync(HttpContext http)
+    {
+        var state = (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)).Store.Current;
+        var (caller, rows) = (Caller.Of(http), state.All(StoredKinds.Namespaces));
+        IReadOnlyList<NamespaceDto> list =
+        [
+            .. rows.Keys.Prepend(Namespaces.Default).Distinct()
+                .Where(name => caller.Grants.Any(grant => grant.Role != AccessRole.Authenticated
+                    && (grant.Namespace == name || grant.Namespace == Namespaces.All)))
+                .Select(name => Write(name, rows.GetValueOrDefault(name)?.Quota ?? new(), QuotaUsage.Of(state, name))),
+        ];
+        return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
+        if (!Namespaces.IsValid(request.Name))
+            throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
+        var row = Changed(manager, New(manager, request.Name), request.Quota);
+        await manager.UntilAcceptedAsync(
+            state => row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name)
+                ? throw ApiException.Conflict($"namespace {row.Name} already exists")
+                : state.All(StoredKinds.Namespaces).Count >= MaxNamespaces
+                    ? throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached")
+                    : [Change.Create(row)],
+            http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status201Created);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
+        var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
+        if (request.Name.Length > 0 && request.Name != name)
+            throw ApiException.Bad("Name: a namespace cannot be renamed");
+        await manager.UntilAcceptedAsync(
+            state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
+                ? [Change.Create(Changed(manager, New(manager, name), request.Quota))]
+                : [Change.Update(Changed(manager, Find(state, name), request.Quota))],
+            http.RequestAborted);
+        await Respond.EmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        var name = http.RouteText("name");
+        if (name == Namespaces.Default)
+            throw ApiException.Bad("the namespace default cannot be removed");
+        await context.RequireManager(http).UntilAcceptedAsync(state =>
+        {
+            Dependents.RequireNone(state, Claim.OnNamespace(name), $"namespace {name}");
+            return [Change.Delete(Find(state, name))];
+        }, http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private static ClusterNamespace New(ManagerContext manager, string name) =>
+        new() { Name = name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+
+    private static ClusterNamespace Find(StateSnapshot state, string name) =>
+        state.All(StoredKinds.Namespaces).GetValueOrDefault(name)
+        ?? throw ApiException.Missing($"namespace {name} not found");
+
+    private static ClusterNamespace Changed(ManagerContext manager, ClusterNamespace row, QuotaDto? quota) => row with
+    {
+        Meta = row.Meta.Touched(manager.Time.GetUtcNow()),
+        Quota = new Quota
+        {
+            NanoCpus = Limit("NanoCPUs", quota?.NanoCpus, row.Quota.NanoCpus),
+            MemoryBytes = Limit("MemoryBytes", quota?.MemoryBytes, row.Quota.MemoryBytes),
+            Tasks = Limit("Tasks", quota?.Tasks, row.Quota.Tasks),
+            Ports = Limit("Ports", quota?.Ports, row.Quota.Ports),
+        },
+    };
+
+    private static long? Limit(string field, long? requested, long? stored) => requested switch
+    {
+        null => stored,
+        -1 => null,
+        >= 0 => requested,
+        _ => throw ApiException.Bad($"Quota.{field} must not be negative, except -1 for no limit"),
+    };
+
+    private static NamespaceDto Write(string name, Quota quota, QuotaUsage used) => new()
+    {
+        Name = name,
+        Quota = new()
+        {
+            NanoCpus = quota.NanoCpus, MemoryBytes = quota.MemoryBytes, Tasks = quota.Tasks, Ports = quota.Ports,
+        },
+        Used = new()
+        {
+            NanoCpus = long.CreateSaturating(used.NanoCpus), MemoryBytes = long.CreateSaturating(used.MemoryBytes),
+            Tasks = long.CreateSaturating(used.Tasks), Ports = long.CreateSaturating(used.Ports),
+        },
+    };
+}

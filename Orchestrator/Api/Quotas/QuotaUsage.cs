@@ -1,0 +1,51 @@
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Quotas;
+
+/// <summary>The resources that services are charged for. Pure.</summary>
+/// <remarks>Decimal, because the product of two valid numbers can exceed 64 bits.</remarks>
+internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, decimal Tasks, decimal Ports)
+{
+    public static QuotaUsage operator +(QuotaUsage a, QuotaUsage b) =>
+        new(a.NanoCpus + b.NanoCpus, a.MemoryBytes + b.MemoryBytes, a.Tasks + b.Tasks, a.Ports + b.Ports);
+
+    public static QuotaUsage operator -(QuotaUsage a, QuotaUsage b) =>
+        new(a.NanoCpus - b.NanoCpus, a.MemoryBytes - b.MemoryBytes, a.Tasks - b.Tasks, a.Ports - b.Ports);
+
+    public static QuotaUsage Of(StateSnapshot state, string space)
+    {
+        var services = space == Namespaces.Default
+            ? state.Services.Values.Where(service => service.Namespace.Length == 0)
+            : state.Claims.StartingWith($"{Claim.OnNamespace(space)}{(int)Table.Services}/")
+                .Select(claim => state.Services[claim.Value]);
+        return services.Aggregate(default(QuotaUsage), (sum, service) => sum + Of(state, service));
+    }
+
+    /// <summary>
+    /// Each task counts with the highest limits among the revisions in use. A paused update to lower limits would
+    /// otherwise free resources that its old tasks still have.
+    /// </summary>
+    public static QuotaUsage Of(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec;
+        decimal tasks = spec.Mode.IsPerNode ? (ulong)state.Nodes.Count : spec.Mode.AtOnce;
+        var inUse = state.TasksOf(service.Id).Values
+            .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+            .Select(task => (ulong?)task.Revision)
+            .Append(service.UpdateStatus is { State: UpdateState.Updating } update ? update.From : null);
+        ServiceSpec[] specs =
+        [
+            spec,
+            .. inUse.OfType<ulong>().Distinct().Select(number => state.Revision(service.Id, number)?.Spec)
+                .OfType<ServiceSpec>(),
+        ];
+        return new(tasks * specs.Max(CpuLimit), tasks * specs.Max(MemoryLimit), tasks, specs.Max(PortCount));
+    }
+
+    public static long CpuLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.NanoCpus ?? 0;
+
+    public static long MemoryLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.MemoryBytes ?? 0;
+
+    private static long PortCount(ServiceSpec spec) => spec.Endpoint?.Ports.Length ?? 0;
+}
