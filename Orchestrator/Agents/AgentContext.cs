@@ -4,6 +4,7 @@ using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
 using Orchestrator.Security;
+using Orchestrator.Security.Audit;
 
 namespace Orchestrator.Agents;
 
@@ -18,6 +19,9 @@ public sealed record AgentContext(
 
     /// <summary>Null where tasks do not run on Docker.</summary>
     public TaskSockets? Sockets { get; init; }
+
+    /// <summary>The daemon's audit log, which managers search through a stream.</summary>
+    public AuditLog? Audit { get; init; }
 
     /// <summary>Spreads retries; not for secrets.</summary>
     public Chance Chance { get; init; } = new();

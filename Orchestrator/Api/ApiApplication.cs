@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Backups;
 using Orchestrator.Api.Containers;
 using Orchestrator.Api.Engines;
@@ -36,6 +37,7 @@ public static class ApiApplication
     /// <summary>Builds the API listener, on local sockets or over TLS. Only the authenticator differs.</summary>
     public static void Map(WebApplication app, ApiContext context, TimeProvider time)
     {
+        app.Use(next => new AuditRecorder(next, context).InvokeAsync);
         app.Use(NamespacePrefix.RemoveAsync);
         UseRequestGate(app, context); // before routing: it removes the API version from the path
         app.UseAccessControl();
@@ -95,6 +97,7 @@ public static class ApiApplication
         new EventWebhookEndpoints(context).Map(app);
         new DeployWebhookEndpoints(context).Map(app);
         new IdentityEndpoint(context).Map(app);
+        new AuditEndpoint(context).Map(app);
         new UserEndpoints(context).Map(app);
         new RoleEndpoints(context).Map(app);
         new NamespaceEndpoints(context).Map(app);
@@ -112,6 +115,7 @@ public static class ApiApplication
     public static void MapHooks(WebApplication app, ApiContext context, ILogger logger)
     {
         var handler = new DeployWebhookHandler(context, logger);
+        app.Use(next => new AuditRecorder(next, context, hasSecretPaths: true).InvokeAsync);
         app.Use(next => http => handler.HandleErrorsAsync(http, next));
         app.UseAccessControl();
         handler.Map(app);

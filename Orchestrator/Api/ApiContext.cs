@@ -10,6 +10,7 @@ using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
 using Orchestrator.Security.Access;
+using Orchestrator.Security.Audit;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api;
@@ -59,6 +60,8 @@ public sealed class ApiContext : IDisposable
 
     /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
     public int? TlsPort { get; set; }
+
+    public AuditLog? Audit { get; set; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

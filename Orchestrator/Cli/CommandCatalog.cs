@@ -6,6 +6,7 @@ internal enum CommandTopic
     Cluster,
     Workload,
     Resource,
+    Access,
     Observability,
     Host,
 }

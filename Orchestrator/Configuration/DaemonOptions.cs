@@ -42,6 +42,9 @@ public sealed record DaemonOptions
     /// <summary>Loopback addresses on which the API is served too.</summary>
     public ImmutableArray<IPEndPoint> TcpHosts { get; init; } = [];
 
+    /// <summary>Addresses on which the API is served over TLS, with authentication.</summary>
+    public ImmutableArray<IPEndPoint> TlsHosts { get; init; } = [];
+
     /// <summary>Where metrics are served, and nothing else; null: on the API's own socket only.</summary>
     public IPEndPoint? MetricsAddress { get; init; }
 
@@ -115,11 +118,13 @@ public sealed record DaemonOptions
     public static DaemonOptions From(OptionSources sources, string machineName)
     {
         var defaults = new DaemonOptions();
+        var hosts = Many(sources, "hosts", OptionValues.ApiHost).ToArray();
         var options = new DaemonOptions
         {
             DataDirectory = Path.GetFullPath(One(sources, "data-dir") ?? defaults.DataDirectory),
             SocketPath = Path.GetFullPath(OptionValues.UnixPath(One(sources, "socket") ?? defaults.SocketPath)),
-            TcpHosts = [.. Many(sources, "hosts", OptionValues.LoopbackHost)],
+            TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
+            TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],
             MetricsAddress = Parse(sources, "metrics-addr", OptionValues.MetricsEndPoint),
             ServesPage = One(sources, "ui-addr") != OptionValues.Nowhere,
             PageAddress = Parse(sources, "ui-addr", OptionValues.PageEndPoint),

@@ -10,6 +10,9 @@ internal sealed record DataPaths(string Root)
 
     public string Agent => Path.Combine(Root, "agent");
 
+    /// <summary>Kept when the node leaves its cluster.</summary>
+    public string Audit => Path.Combine(Root, "audit");
+
     /// <summary>There while the host has anything of the cluster's networks.</summary>
     public string Networks => Path.Combine(Root, "network");
 

@@ -12,7 +12,6 @@ namespace Orchestrator.Configuration;
 internal static class OptionValues
 {
     private const string UnixScheme = "unix://";
-    private const string TcpScheme = "tcp://";
     private const int LongestUnixPath = 107;
     private const int MetricsPort = 9323;
     private const int HookPort = 9324;
@@ -40,17 +39,15 @@ internal static class OptionValues
         return UnixPath(text);
     }
 
-    /// <summary><c>tcp://127.0.0.1:2375</c>; port 0 lets the system pick one.</summary>
-    public static IPEndPoint LoopbackHost(string text)
+    /// <summary>Only <c>tcp://</c> on a loopback address is unencrypted. Port 0 lets the system pick one.</summary>
+    public static (IPEndPoint Address, bool IsTls) ApiHost(string text)
     {
-        if (!text.StartsWith(TcpScheme, StringComparison.Ordinal))
-            throw new FormatException("expected tcp://ADDRESS:PORT (the unix socket is --socket)");
-        var endPoint = EndPoint(text[TcpScheme.Length..]);
-        if (!IPAddress.IsLoopback(endPoint.Address))
+        if (text.Split("://", 2) is not [("tcp" or "tls") and var scheme, var address])
             throw new FormatException(
-                "only loopback addresses are allowed, because this port grants control of the host without "
-                + "authentication; use an SSH tunnel for remote access");
-        return endPoint;
+                "expected tcp://ADDRESS:PORT or tls://ADDRESS:PORT (the unix socket is --socket)");
+        var endPoint = EndPoint(address, Defaults.ApiPort);
+        var isPlain = scheme == "tcp" && IPAddress.IsLoopback(endPoint.Address);
+        return isPlain ? (EndPoint(address), false) : (endPoint, true);
     }
 
     /// <summary><c>IP</c> or <c>IP:PORT</c>; the cluster's port when none is given.</summary>

@@ -8,6 +8,7 @@ using Orchestrator.Infrastructure;
 using Orchestrator.NodeMembership;
 using Orchestrator.Roles;
 using Orchestrator.Security;
+using Orchestrator.Security.Audit;
 using Orchestrator.WebUi;
 
 namespace Orchestrator.Hosting;
@@ -26,7 +27,10 @@ internal sealed partial class Daemon(HostContext context)
         using var interrupt = Handle(PosixSignal.SIGINT, stop);
         try
         {
-            await ServeAsync(stop.Token);
+            using var audit = new AuditLog(
+                new DataPaths(context.Options.DataDirectory).Audit, context.Time,
+                context.Logging.CreateLogger<AuditLog>());
+            await ServeAsync(context with { Audit = audit }, stop.Token);
         }
         catch (Exception exception) when (exception is OptionException or LogException or IOException
             or UnauthorizedAccessException or PeerException)
@@ -45,19 +49,23 @@ internal sealed partial class Daemon(HostContext context)
         return 1;
     }
 
-    private async Task ServeAsync(CancellationToken stop)
+    private async Task ServeAsync(HostContext context, CancellationToken stop)
     {
         var directory = DataPaths.Create(context.Options.DataDirectory);
         using var onlyOne = DirectoryLock.Acquire(directory);
+        await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
+        auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();
         var exports = TelemetryExport.IsWanted(Environment.GetEnvironmentVariable);
         using var sockets = new ApiSockets();
         await sockets.OpenAsync(context);
         await using var node = new LocalNode(context);
+        node.Api.Audit = context.Audit;
         await node.ResumeAsync();
         await using var server = await ApiServer.StartAsync(context, node.Api, sockets);
         await using var metrics = await MetricsServer.StartAsync(context, node.Api);
         using var certificate = CertificateOf(directory);
+        await using var remote = await TlsApiServer.StartAsync(context, node.Api, certificate);
         await using var page = await WebUiServer.StartAsync(context, node.Api, certificate);
         await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
         await using var loops = new LoopGroup(context, _logger);

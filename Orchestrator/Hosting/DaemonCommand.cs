@@ -19,8 +19,8 @@ internal static class DaemonCommand
             ["socket"] = SettingFlag(FlagSection.Listeners, "--socket", "path",
                 "Unix socket of the API (default /run/swarmnet/swarmnet.sock)"),
             ["hosts"] = SettingFlag(FlagSection.Listeners, "--host", "address",
-                "Additional API listener, tcp://127.0.0.1:PORT; loopback only, repeatable.\n"
-                    + "It has no authentication: every local user and host-network task gets root access."),
+                "Additional API listener, repeatable. tcp://0.0.0.0:2376 and tls://IP:PORT serve users over TLS.\n"
+                    + "tcp://127.0.0.1:PORT has no authentication: every local user and host-network task gets root."),
             ["metrics-addr"] = SettingFlag(FlagSection.Listeners, "--metrics-addr", "address",
                 "IP:PORT of an additional listener that serves only /metrics for Prometheus (default: disabled)"),
             ["ui-addr"] = SettingFlag(FlagSection.Listeners, "--ui-addr", "address",

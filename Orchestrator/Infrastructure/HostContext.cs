@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Primitives;
+using Orchestrator.Security.Audit;
 
 namespace Orchestrator.Infrastructure;
 
@@ -9,6 +10,9 @@ namespace Orchestrator.Infrastructure;
 internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILoggerFactory Logging)
 {
     public LogLevels LogLevels { get; init; } = new();
+
+    /// <summary>Null outside of the daemon.</summary>
+    public AuditLog? Audit { get; init; }
 
     public IdSource Ids { get; } = IdSource.Secure;
 

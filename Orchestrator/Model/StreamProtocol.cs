@@ -54,6 +54,7 @@ public enum InviteOutcome
 [Union(4, typeof(CopyStreamRequest))]
 [Union(5, typeof(PortStreamRequest))]
 [Union(6, typeof(ImageStreamRequest))]
+[Union(7, typeof(AuditStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

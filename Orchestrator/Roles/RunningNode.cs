@@ -97,6 +97,7 @@ internal sealed class RunningNode : IAsyncDisposable
         {
             Loggers = context.Logging,
             Network = network,
+            Audit = context.Audit,
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });
         var membership = new RunningNode(node, context, network, runtime, agent);

@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api;
+using Orchestrator.Api.Access;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Cli;
@@ -38,7 +40,9 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
             throw ApiException.Bad("Arguments: each argument must be a string");
         var output = Channel.CreateBounded<CommandOutputDto>(
             new BoundedChannelOptions(MaxBufferedChunks) { FullMode = BoundedChannelFullMode.DropOldest });
-        var connection = new CommandConnection(socketPath, WebUiAuthenticator.BearerToken(http));
+        var connection = new CommandConnection(
+            socketPath, WebUiAuthenticator.BearerToken(http), AuditRecorder.ClientOf(http),
+            NamespacePrefix.Selected(http));
         var context = ContextOf(connection, FilesOf(request), output.Writer);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var command = ExecuteAsync([.. request.Arguments], context, output.Writer, stop.Token);
@@ -46,7 +50,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         {
             // A denial before the first output becomes the response's status. A later one is the command's error.
             await output.Reader.WaitToReadAsync(stop.Token);
-            if (connection.WasDenied)
+            if (connection.WasDenied && !http.IsFromUser())
                 throw ApiException.Bad("Arguments: this command is not available in the web UI");
             await Respond.BeginAsync(http, Respond.JsonType);
             await foreach (var chunk in output.Reader.ReadAllAsync(stop.Token))

@@ -9,11 +9,13 @@ namespace Orchestrator.WebUi;
 /// <summary>Aborts a running stream or command when its token expires or is revoked.</summary>
 internal sealed class RevocationMonitor(RequestDelegate next, ApiContext api, TimeProvider time)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    public async Task InvokeAsync(HttpContext http)
+    public Task InvokeAsync(HttpContext http) =>
+        http.Features.Get<PageToken>() is { } token ? MonitorAsync(http, token) : next(http);
+
+    private async Task MonitorAsync(HttpContext http, PageToken token)
     {
-        var token = http.Features.GetRequiredFeature<PageToken>();
         var response = next(http);
         while (!response.IsCompleted)
         {

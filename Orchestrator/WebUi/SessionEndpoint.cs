@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
@@ -20,11 +21,22 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
     {
         if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsPost(http.Request.Method))
             return ApiApplication.NotFoundAsync(http);
-        var token = http.Features.GetRequiredFeature<PageToken>();
-        FileCookie.Set(http, token, basePath);
-        return Respond.JsonAsync(http, new PageSessionDto
+        var caller = Caller.Of(http);
+        var session = new PageSessionDto { Node = api.Node.Engine.Hostname, Namespace = caller.Namespace };
+        if (http.Features.Get<UserSession>() is { Principal: var user })
         {
-            LooksOnly = token.LooksOnly, ExpiresAt = token.ExpiresAt, Node = api.Node.Engine.Hostname,
-        }, WireJson.Default.PageSessionDto);
+            if (api.Manager?.Store.Current.Access is { } settings)
+                FileCookie.Set(http, settings, user.ExpiresAt, basePath);
+            (session.User, session.ExpiresAt) = (user.Name, user.ExpiresAt);
+            session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(one => one.ToString())];
+            session.LooksOnly = PermissionCatalog.All.All(one => one.Verb == Verb.Read || !caller.Has(one));
+        }
+        else
+        {
+            var token = http.Features.GetRequiredFeature<PageToken>();
+            FileCookie.Set(http, token, basePath);
+            (session.LooksOnly, session.ExpiresAt) = (token.LooksOnly, token.ExpiresAt);
+        }
+        return Respond.JsonAsync(http, session, WireJson.Default.PageSessionDto);
     }
 }

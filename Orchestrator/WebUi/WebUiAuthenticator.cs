@@ -1,9 +1,11 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 using Orchestrator.Api;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
+using Orchestrator.Security;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.WebUi;
@@ -14,45 +16,45 @@ namespace Orchestrator.WebUi;
 /// </summary>
 internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : IAuthenticator
 {
-    private const string Scheme = "Bearer ";
-
     /// <summary>Browsers cannot set a WebSocket's headers, and proxies log URLs: the token is a subprotocol.</summary>
     private const string ProtocolPrefix = "bearer.";
 
+    private static readonly Caller CookieHolder = new("a signed-in browser", AccessRole.WebUiCookie);
+
     /// <returns>empty when the request has none</returns>
     public static string BearerToken(HttpContext http) =>
-        http.Request.Headers.Authorization.ToString() is var text && text.StartsWith(Scheme, StringComparison.Ordinal)
-            ? text[Scheme.Length..]
+        UserAuthentication.BearerToken(http) is { Length: > 0 } token
+            ? token
             : Array.Find(
                 http.Request.Headers.GetCommaSeparatedValues(HeaderNames.SecWebSocketProtocol),
                 name => name.StartsWith(ProtocolPrefix, StringComparison.Ordinal))?[ProtocolPrefix.Length..] ?? "";
 
-    public ValueTask<Caller> AuthenticateAsync(HttpContext http) => new(http.RequiredPermission()?.Kind switch
+    public ValueTask<Caller> AuthenticateAsync(HttpContext http) => http.RequiredPermission()?.Kind switch
     {
-        null or FileEndpoints.PublicKind => Caller.Anonymous,
-        FileEndpoints.Kind => FromCookie(http),
-        _ => FromBearerToken(http),
-    });
+        null or FileEndpoints.PublicKind => new(Caller.Anonymous),
+        FileEndpoints.Kind => new(FileCookie.IsValid(http, api) ? CookieHolder : Caller.Anonymous),
+        _ when BearerToken(http) is { Length: > 0 } token && AccessToken.TryParse(token) is null =>
+            UserAuthentication.AuthenticateAsync(http, api, token),
+        _ => new(FromWebUiToken(http)),
+    };
 
     public Task DenyAsync(HttpContext http, Caller caller) => http.RequiredPermission()?.Kind switch
     {
         FileEndpoints.Kind => files.ChallengeAsync(http),
-        not null when caller == Caller.Anonymous => WebUiTokens.RejectAsync(http, api),
+        not null when caller == Caller.Anonymous =>
+            UserAuthentication.RejectAsync(http) ?? WebUiTokens.RejectAsync(http, api),
+        _ when http.IsFromUser() => ApiAuthenticator.ForbidAsync(http, caller),
         CommandEndpoint.Kind or TaskAccessEndpoints.ExecKind =>
             Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this token is read-only"),
         _ => Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, "this operation is not available in the web UI"),
     };
 
-    private Caller FromCookie(HttpContext http) =>
-        FileCookie.Verify(http, api) is { } token
-            ? WebUiTokens.CallerOf(token, AccessRole.WebUiCookie)
-            : Caller.Anonymous;
-
-    private Caller FromBearerToken(HttpContext http)
+    private Caller FromWebUiToken(HttpContext http)
     {
         if (WebUiTokens.Verify(api, BearerToken(http)) is not { } token)
             return Caller.Anonymous;
         http.Features.Set(token);
-        return WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiEditor);
+        return WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiEditor)
+            .In(NamespacePrefix.Selected(http));
     }
 }

@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
+using Orchestrator.Api.Access;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Configuration;
@@ -59,10 +61,13 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         var files = new FileEndpoints(new WebUiFiles(basePath));
         var application = WebServer.Create(context.Logging, new WebUiAuthenticator(api, files), listen);
         application.Use(next => new BrowserGuard(next, api, context.Options).InvokeAsync);
+        application.Use(next => new AuditRecorder(next, api).InvokeAsync);
+        application.Use(NamespacePrefix.RemoveAsync);
         application.UseAccessControl();
         // Only requests with a bearer token reach the API's middleware; static files do not need it.
-        application.UseWhen(http => http.Features.Get<PageToken>() is not null, branch =>
+        application.UseWhen(http => http.Features.Get<PageToken>() is not null || http.IsFromUser(), branch =>
         {
+            branch.Use(next => new CredentialMonitor(next, api).InvokeAsync);
             branch.Use(next => new RevocationMonitor(next, api, context.Time).InvokeAsync);
             ApiApplication.UseRequestGate(branch, api);
             ApiApplication.UseFreshnessGate(branch, api);

@@ -22,6 +22,11 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             (stream, ct) => EngineRelay.RunAsync(docker.Client, stream, ct),
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
+        AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>
+        {
+            foreach (var entry in await log.SearchAsync(query, ct))
+                await FrameStream.WriteFrameAsync(stream, entry, ct);
+        }),
         _ => null,
     };
 

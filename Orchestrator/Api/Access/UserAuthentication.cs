@@ -16,6 +16,8 @@ internal static class UserAuthentication
 {
     private const string BearerScheme = "Bearer ";
 
+    public static bool IsFromUser(this HttpContext http) => http.Features.Get<UserSession>() is not null;
+
     /// <returns>empty when the request has none</returns>
     public static string BearerToken(HttpContext http) =>
         http.Request.Headers.Authorization.ToString() is var text

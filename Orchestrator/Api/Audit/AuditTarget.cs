@@ -4,9 +4,28 @@ using Orchestrator.Store;
 namespace Orchestrator.Api.Audit;
 
 /// <summary>A request feature: the object that the request acts on, by name, since paths often hold ids.</summary>
-internal sealed class AuditTarget
+/// <param name="record">writes the request's entry</param>
+internal sealed class AuditTarget(Action<AuditTarget> record)
 {
+    private int _isComplete;
+
     public string? Name { get; set; }
+
+    /// <summary>The handler has taken over the connection, so the response has no status.</summary>
+    public bool IsHijacked { get; private set; }
+
+    public void Hijacked()
+    {
+        IsHijacked = true;
+        Complete();
+    }
+
+    /// <summary>Records the request, unless it was recorded already.</summary>
+    public void Complete()
+    {
+        if (Interlocked.Exchange(ref _isComplete, 1) == 0)
+            record(this);
+    }
 
     /// <summary>Takes the first changed object that has a name.</summary>
     public void Describe(StateSnapshot state, ImmutableArray<Change> changes) => Name = changes

@@ -41,6 +41,14 @@ public sealed record PageSessionDto
 
     /// <summary>Name of the host that answers.</summary>
     public string Node { get; set; } = "";
+
+    /// <summary>The namespace of the request.</summary>
+    public string Namespace { get; set; } = "";
+
+    /// <summary>Absent for a token of <c>swarmnet ui</c>, as are the permissions.</summary>
+    public string? User { get; set; }
+
+    public IReadOnlyList<string>? Permissions { get; set; }
 }
 
 /// <summary>A command of <c>swarmnet</c>, to be run by the daemon.</summary>

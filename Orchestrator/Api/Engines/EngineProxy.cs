@@ -61,7 +61,7 @@ internal static class EngineProxy
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols
                 || (response is { StatusCode: HttpStatusCode.OK, Content.Headers.ContentLength: null }
                     && response.Headers.TransferEncodingChunked != true))
-                await SpliceAsync(http, client.Hijack(), response, connection);
+                await SpliceAsync(http, client.Hijack(http), response, connection);
             else
                 await RelayAsync(http, response);
         }

@@ -24,7 +24,7 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
 
     private static bool NeedsFreshState(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<AnswersAlways>() is null && !AllowsStale(http)
-        && !IsAboutThisHost(http) && http.Features.Get<UserSession>() is null; // authentication has confirmed it
+        && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication has confirmed it
 
     /// <summary>Tools on a task's socket follow this host's containers, which must work without a quorum.</summary>
     private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own

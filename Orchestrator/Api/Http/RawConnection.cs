@@ -6,12 +6,13 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.Api.Audit;
 
 namespace Orchestrator.Api.Http;
 
 internal enum ApiSocketKind
 {
-    /// <summary>swarmnet's own socket, or a loopback port.</summary>
+    /// <summary>swarmnet's own socket, a loopback port, or the TLS listener.</summary>
     Own,
 
     /// <summary>The socket that tasks get instead of the engine's.</summary>
@@ -74,8 +75,9 @@ internal sealed partial class RawConnection(ConnectionContext inner, ApiSocketKi
     /// Takes the connection from Kestrel, after the request's body was read. The caller writes the response's head
     /// itself and ends with <see cref="HttpContext.Abort"/>, which then still delivers all that was written.
     /// </summary>
-    public IDuplexPipe Hijack()
+    public IDuplexPipe Hijack(HttpContext http)
     {
+        http.Features.Get<AuditTarget>()?.Hijacked();
         _isHijacked = true;
         return Transport;
     }

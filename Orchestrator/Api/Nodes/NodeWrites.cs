@@ -1,6 +1,7 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Nodes;
@@ -30,6 +31,8 @@ internal static class NodeWrites
             {
                 Spec = Draining.Following(node.Spec, spec), Meta = node.Meta.Touched(manager.Time.GetUtcNow()),
             };
+            if (node.Spec.Role != spec.Role)
+                manager.Require(new Permission(Verb.Update, "node-role"), "a manager holds all secrets and the quorum");
             if (node.Spec.Role != NodeRole.Manager && spec.Role == NodeRole.Manager)
                 RequireRoomForManager(state);
             var isDemoted = node.Spec.Role == NodeRole.Manager && spec.Role == NodeRole.Worker;

@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Services;
@@ -43,9 +44,9 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
 
     private async Task ServeAsync(HttpContext http, Func<TaskId, ReadOnlyMemory<byte>, StreamRequest> read)
     {
-        var isWebUi = http.Features.Get<PageToken>() is not null;
+        var hasCredential = http.Features.Get<PageToken>() is not null || http.IsFromUser();
         // The same-origin policy does not cover WebSockets: any site could reach the API's loopback port.
-        if (!isWebUi && http.Request.Headers.Origin.Count > 0)
+        if (!hasCredential && http.Request.Headers.Origin.Count > 0)
             throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
         var manager = context.RequireManager(http);
         var state = manager.State;
@@ -69,7 +70,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
             SubProtocol = TaskAccessJson.Protocol,
             KeepAliveInterval = PingInterval,
             // Other clients are local, so their loss is noticed anyway, and one that is suspended keeps its command.
-            KeepAliveTimeout = isWebUi ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
+            KeepAliveTimeout = hasCredential ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
         });
         await new TaskSocket(socket, manager).ServeAsync(
             task.NodeId!.Value, json => read(task.Id, json), http.RequestAborted);

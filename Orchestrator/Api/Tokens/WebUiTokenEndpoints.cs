@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
@@ -11,7 +12,7 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Api.Tokens;
 
-/// <summary>Who may open the page. Made on the host's own socket only: who reaches that may do everything.</summary>
+/// <summary>Tokens for the web UI that belong to no user. They apply to all namespaces.</summary>
 internal sealed class WebUiTokenEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/page/tokens";
@@ -44,6 +45,11 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
         ClusterLevel.Require(manager, Formats.Secrets, "web UI tokens");
+        AccessRole[] roles = request.LooksOnly
+            ? [AccessRole.WebUiViewer]
+            : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
+        foreach (var role in roles)
+            RoleBindings.RequireHeld(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
         var life = request.Seconds == 0 ? UsualLife : LifeOf(request.Seconds);
         var page = context.Page ?? throw ApiException.Unavailable(
             "the web UI is not served on this host: see --ui-addr");

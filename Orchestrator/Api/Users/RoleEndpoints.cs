@@ -20,6 +20,7 @@ internal sealed class RoleEndpoints(ApiContext context)
     {
         routes.MapGet(Path, ListAsync).Requires(Verb.Read, "role");
         routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "role");
+        routes.MapGet($"{Path}/{{name}}", InspectAsync).Requires(Verb.Read, "role");
         routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "role");
         routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "role");
     }
@@ -28,16 +29,21 @@ internal sealed class RoleEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         IReadOnlyList<RoleDto> list =
-        [
-            .. BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => new RoleDto
-            {
-                Name = name,
-                BuiltIn = BuiltInRoles.Names.Contains(name),
-                Permissions = [.. RoleBindings.FindRole(state, name)!.Permissions.Select(one => one.ToString())],
-            }),
-        ];
+            [.. BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => Write(state, name))];
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListRoleDto);
     }
+
+    private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
+        http, Write(context.RequireManager(http).State, http.RouteText("name")), AccessJson.Wire.RoleDto);
+
+    private static RoleDto Write(StateSnapshot state, string name) => new()
+    {
+        Name = name,
+        BuiltIn = BuiltInRoles.Names.Contains(name),
+        Permissions = RoleBindings.FindRole(state, name) is { } role
+            ? [.. role.Permissions.Select(one => one.ToString())]
+            : throw ApiException.Missing($"role {name} not found"),
+    };
 
     private async Task CreateAsync(HttpContext http)
     {

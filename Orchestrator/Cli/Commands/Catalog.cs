@@ -1,3 +1,4 @@
+using Orchestrator.Cli.Commands.Access;
 using Orchestrator.Cli.Commands.Backups;
 using Orchestrator.Cli.Commands.Doctor;
 using Orchestrator.Cli.Commands.Events;
@@ -140,6 +141,7 @@ internal static class Catalog
             new("top", "Show the resource usage of tasks", CommandTopic.Observability) { Build = TopCommand.Build },
             .. TaskAccessCommands.Entries,
             .. ImageCommands.Entries,
+            .. AccessEntries.All,
             new("login", "Log in to an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogin },
             new("logout", "Log out of an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogout },
             new("rebalance", "Move tasks to nodes that joined or recovered", CommandTopic.Workload)

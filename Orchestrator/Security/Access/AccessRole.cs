@@ -40,6 +40,7 @@ internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
         Grant(Verb.Delete, "config", "network", "node", "secret", "service"),
         Grant(Verb.Plan, "service"),
         Grant(Verb.Rollback, "service"),
+        Grant(Verb.Update, "node-role"),
         HostAccess);
 
     /// <summary>A task with a read-only Docker socket. Its responses are also redacted.</summary>

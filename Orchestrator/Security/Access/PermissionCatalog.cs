@@ -49,6 +49,7 @@ internal static class PermissionCatalog
             On("namespace", Create, Update, Delete),
             On("network", Update),
             On("node", Update, Delete),
+            On("node-role", Update),
             On("placement", Update),
             On("registry-login", Create),
             On("role", Read, Create, Update, Delete),

@@ -79,9 +79,9 @@ internal static class WebUiCommand
     }
 
     /// <summary>The API takes 0 for the usual time.</summary>
-    private static long ParseSeconds(string text) =>
+    public static long ParseSeconds(string text) =>
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
-            ? seconds : throw new FormatException("the token lifetime must be at least 1s");
+            ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
     /// <returns>the port, when whoever asks sits at another host than the one that is served</returns>
     private static string? IsFarAway(Invocation run, string address) =>

@@ -1,0 +1,130 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Security.Access;
+
+namespace Orchestrator.Api.Audit;
+
+/// <summary>
+/// The outermost middleware of a listener. It records changes, sessions, reads of keys and files, and denials, just
+/// before the response starts.
+/// </summary>
+/// <param name="hasSecretPaths">the listener's credential is in the path, and its denial is a 404</param>
+internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
+{
+    /// <summary>The browser's address, on the requests of a command of the web UI.</summary>
+    public const string FromHeader = "X-Swarmnet-From";
+
+    private const int MaxText = 300;
+    private const int SocketLevel = 1;
+    private const int PeerCredentials = 17;
+
+    /// <summary>Anyone who reaches a port can cause these entries. The excess is only counted.</summary>
+    private readonly TokenBucket _anonymous = new(burst: 200, perSecond: 1, api.Time);
+
+    public static string ClientOf(HttpContext http)
+    {
+        if (http.Connection.RemoteIpAddress is { } address)
+            return ClientAddress.Plain(address).ToString();
+        if (RawConnection.KindOf(http) != ApiSocketKind.Own)
+            return "task socket";
+        if (http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
+            && IPAddress.TryParse(http.Request.Headers[FromHeader].ToString(), out var browser))
+            return browser.ToString();
+        return UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}" : "socket";
+    }
+
+    public async Task InvokeAsync(HttpContext http)
+    {
+        var target = new AuditTarget(self => Record(http, self));
+        http.Features.Set(target);
+        http.Response.OnStarting(static state =>
+        {
+            ((AuditTarget)state).Complete();
+            return Task.CompletedTask;
+        }, target);
+        try
+        {
+            await next(http);
+        }
+        finally
+        {
+            target.Complete();
+        }
+    }
+
+    private void Record(HttpContext http, AuditTarget target)
+    {
+        if (api.Audit is not { } log)
+            return;
+        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
+        var status = target.IsHijacked ? StatusCodes.Status101SwitchingProtocols : http.Response.StatusCode;
+        var isAnonymous = caller == Caller.Anonymous;
+        var result = status is 401 or 403 || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths))
+                ? AuditEntry.Denied
+            : status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method)) ? AuditEntry.Started
+            : status >= 400 ? AuditEntry.Failed
+            : http.RequestAborted.IsCancellationRequested ? AuditEntry.Aborted
+            : AuditEntry.Ok;
+        if (!IsRecorded(permission, http.Request.Method, result))
+            return;
+        if (isAnonymous && !_anonymous.TryTake())
+        {
+            log.CountDropped();
+            return;
+        }
+        // An anonymous path may be a secret URL that was sent to the wrong port.
+        var hidesPath = isAnonymous || hasSecretPaths;
+        var path = hidesPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
+        log.Append(new AuditEntry
+        {
+            Time = api.Time.GetUtcNow(),
+            User = caller.Name,
+            From = ClientOf(http),
+            Namespace = !isAnonymous && permission is not null
+                && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission)) ? caller.Namespace : "",
+            Action = permission?.ToString() ?? "",
+            Target = Clean(target.Name ?? (hidesPath ? "" : http.RouteText("id") + http.RouteText("name"))),
+            Request = Clean($"{http.Request.Method} {path}"),
+            Result = result,
+            Status = result == AuditEntry.Aborted ? 0 : status,
+        });
+    }
+
+    private static bool IsRecorded(Permission? permission, string method, string result) => permission switch
+    {
+        { Kind: "web-ui-file" } => false, // the sign-in form is the response to a 401
+        _ when result == AuditEntry.Denied => true,
+        null or { Kind: "command" } or { Verb: Verb.Plan } => false, // a command's own requests are recorded
+        { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(method) =>
+            result != AuditEntry.Ok, // without an upgrade, these routes only name the task
+        { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",
+        _ => true,
+    };
+
+    /// <summary>The text comes from a client and is shown in terminals.</summary>
+    private static string Clean(string text) => text.Length <= MaxText && !text.Any(char.IsControl)
+        ? text
+        : string.Concat(text.Take(MaxText).Select(c => char.IsControl(c) ? '?' : c));
+
+    private static uint? UserIdOf(Socket? socket)
+    {
+        Span<byte> credentials = stackalloc byte[12]; // pid, uid, gid
+        try
+        {
+            return socket?.GetRawSocketOption(SocketLevel, PeerCredentials, credentials) == credentials.Length
+                ? BinaryPrimitives.ReadUInt32LittleEndian(credentials[4..])
+                : null;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+}
