@@ -8,6 +8,9 @@
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
 #
+# api: also compares creates by a user with those on the socket of the last release (scripts/build-releases.sh), or of
+# the binary in SWARMNET_BENCH_BASELINE.
+#
 # micro: single components (API, Raft node and core, serializer). The results are text on stderr.
 #
 # scheduler: in memory, without daemons, but for raft_placements_per_s: three managers, two of them processes of their
@@ -36,7 +39,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=LifecycleBenchmark
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
-  [api]=ServiceCreateBenchmark [daemon]=DaemonBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
+  [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
+  [daemon]=DaemonBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network access images api daemon metrics page raft scheduler)

@@ -21,7 +21,9 @@ internal sealed record ApiAnswer(int Status, string ContentType, string Body)
 /// <summary>Plain HTTP on a unix socket: no client of the product's between the test and the API.</summary>
 internal sealed class ApiSocket(string path) : IDisposable
 {
-    private readonly HttpClient _client = new(new SocketsHttpHandler
+    private readonly HttpClient _client = Connect(path);
+
+    public static HttpClient Connect(string path) => new(new SocketsHttpHandler
     {
         ConnectCallback = async (_, ct) =>
         {

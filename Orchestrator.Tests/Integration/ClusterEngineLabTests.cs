@@ -17,7 +17,7 @@ internal sealed class ClusterEngineLabTests
     public async Task UpAsync()
     {
         Clients.Require(Client.Docker);
-        _cluster = await LabCluster.StartAsync(Client.Swarmnet, 3);
+        _cluster = await LabCluster.StartAsync(Client.Swarmnet, 3, arguments: ["--host", "tcp://0.0.0.0:2376"]);
         await DockerAsync("run", "-d", "--name", "far", "-e", "constraint:node==host3", "--label", "com.docker.compose.project=far", Image,
             "sh", "-c", "echo started; exec sleep 3600");
     }
@@ -50,6 +50,25 @@ internal sealed class ClusterEngineLabTests
         var result = await Programs.RunAsync("sh", "-c",
             $"seq 50000 | docker -H unix://{_cluster.Manager.Socket} {command} sh -c 'wc -l; echo late >&2; exit 7'");
         Assert.That((result.ExitCode, result.Output.Trim(), result.Errors.Trim()), Is.EqualTo((7, "50000", "late")));
+    }
+
+    [Test]
+    public async Task Over_TLS_a_session_is_half_closed_audited_and_ended_by_revocation()
+    {
+        var (file, config) = (Path.Combine(_cluster.Manager.Scratch, "root.context"), Path.Combine(_cluster.Manager.Scratch, "docker-config"));
+        (await _cluster.RunAsync("user", "create", "root", "--role", "admin", "-o", file)).Succeeded();
+        (await Programs.RunAsync("docker", "--config", config, "context", "import", "lab", file)).Succeeded();
+        var docker = $"{string.Join(' ', _cluster.Lab.RunIn(2))} docker --config {config} --context lab";
+
+        var result = await Programs.RunAsync("sh", "-c", $"seq 50000 | {docker} exec -i far sh -c 'wc -l; echo late >&2; exit 7'");
+        Assert.That((result.ExitCode, result.Output.Trim(), result.Errors.Trim()), Is.EqualTo((7, "50000", "late")));
+
+        using var session = new Conversation(new ProcessStartInfo("sh", ["-c", $"exec {docker} exec -i far sh -c 'echo ready; cat'"]));
+        await session.ExpectAsync("ready");
+        Assert.That((await _cluster.RunAsync("audit", "--user", "root", "--result", "started", "--format", "{{.Action}} {{.From}}")).Succeeded().Split('\n'),
+            Has.Length.EqualTo(2).And.All.StartsWith($"create container-process {_cluster.Lab.Network}."));
+        (await _cluster.RunAsync("user", "rm", "root")).Succeeded();
+        Assert.That(await session.ExitCodeAsync(), Is.Not.Zero);
     }
 
     [Test]

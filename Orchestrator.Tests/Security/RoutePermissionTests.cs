@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Api;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Metrics;
 using Orchestrator.Api.Webhooks;
@@ -48,6 +49,44 @@ public sealed class RoutePermissionTests
         await using var app = Create(new ApiAuthenticator(_host.Context));
         ApiApplication.Map(app, _host.Context, TimeProvider.System);
         await CheckAsync("api", app, [new("local"), .. await TokensAsync(ApiAuthenticator.TokenHeader, "")]);
+    }
+
+    /// <summary>The requests select the namespace blue. A column with * has its role in the whole cluster.</summary>
+    [Test]
+    public async Task Remote_routes_match_their_table()
+    {
+        await using var app = Create(new RemoteAuthenticator(_host.Context));
+        var clients = 0L;
+        app.Use(next => http => // an address for each request, so that none is rate limited
+        {
+            http.Connection.RemoteIpAddress = new IPAddress(Interlocked.Increment(ref clients));
+            return next(http);
+        });
+        ApiApplication.Map(app, _host.Context, TimeProvider.System);
+        await _host.CreateNamespaceAsync("blue");
+        await _host.CreateNamespaceAsync("green");
+        await _host.CreateRoleAsync("all", [.. PermissionCatalog.All.Select(one => $"{one.ToString().Replace(' ', ':')}")]);
+        List<Credential> credentials = [new("none")];
+        foreach (var (name, role) in new[]
+        {
+            ("revoked", "admin"), ("green", "all:green"), ("viewer", "viewer:blue"), ("deployer", "deployer:blue"),
+            ("operator", "operator:blue"), ("operator*", "operator:*"), ("admin*", "admin"), ("custom*", "all:*"),
+        })
+            credentials.Add(new(name, $"Bearer {(await _host.CreateUserAsync($"user{credentials.Count}", role)).Token}", "Authorization"));
+        TestUsers.Expect(204, await _host.SendAsync("DELETE", "/swarmnet/v1/users/user1/credentials/all"));
+
+        var table = await CheckAsync("remote", app, [.. credentials], "/ns/blue");
+
+        // These hold whatever the reviewed table says.
+        foreach (var (permission, results) in table)
+        {
+            Assert.That(results[..2], Is.All.EqualTo("401"), $"{permission} without a valid credential");
+            Assert.That(results[2], Is.EqualTo(AccessRole.Authenticated.Allows(permission) ? "allow" : "403"), $"{permission} from another namespace");
+            Assert.That(results[3..].SkipWhile(result => result == "403"), Is.All.EqualTo("allow"), $"{permission}: a role includes the lower ones");
+            Assert.That(results[^1], Is.EqualTo("allow"), $"{permission} is missing from the catalog");
+            if (permission.Verb != Verb.Read)
+                Assert.That(results[3], Is.EqualTo("403"), $"{permission} for a viewer");
+        }
     }
 
     [Test]
@@ -107,8 +146,10 @@ public sealed class RoutePermissionTests
 
     private static WebApplication Create(IAuthenticator authenticator) => WebServer.Create(NullLoggerFactory.Instance, authenticator, Listen);
 
-    private static async Task CheckAsync(string listener, WebApplication app, Credential[] credentials)
+    private static async Task<List<(Permission Permission, string[] Results)>> CheckAsync(
+        string listener, WebApplication app, Credential[] credentials, string prefix = "")
     {
+        List<(Permission, string[])> table = [];
         app.MapGet(Undeclared, _ => Task.CompletedTask);
         app.Use(_ => http => Respond.EmptyAsync(http, http.GetEndpoint() is RouteEndpoint ? Authorized : 404));
         await app.StartAsync();
@@ -123,16 +164,18 @@ public sealed class RoutePermissionTests
                 // The web UI's own pipeline has no stand-in for HTTP/2. WebUiServerTests sends a real request.
                 var results = (listener, method) is ("web-ui", "CONNECT")
                     ? ["as for GET"]
-                    : await Task.WhenAll(credentials.Select(credential => SendAsync(client, method, pattern, credential)));
+                    : await Task.WhenAll(credentials.Select(credential => SendAsync(client, method, prefix + pattern, credential)));
                 if (pattern == Undeclared)
                     Assert.That(results, Has.All.AnyOf("401", "403", "404"), "a route without a permission is denied");
                 else
                 {
                     Assert.That(permissions, Has.Exactly(1).Items, $"{method} {pattern} must declare one permission");
                     rows.Add(Row(method, pattern, permissions[0].ToString(), results));
+                    table.Add((permissions[0], results));
                 }
             }
         Stories.Check("permissions", listener, _ => string.Concat(rows));
+        return table;
     }
 
     private static async Task<string> SendAsync(HttpClient client, string method, string pattern, Credential credential)

@@ -122,6 +122,8 @@ public sealed class OpenApiTests
             {"Name":"web","Labels":{"com.docker.stack.namespace":"web"},"Mode":{"Replicated":{"Replicas":2}},
              "TaskTemplate":{"ContainerSpec":{"Image":"app:1"}}}
             """);
+        await _host.CreateRoleAsync("web", "read:service");
+        await _host.CreateUserAsync("web", "web");
         var service = _host.State.ServiceNamed("web")!;
         _host.Logs.End((await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value)).Id);
         await _host.AddTaskAsync(service, 2, TaskState.Pending);

@@ -4,6 +4,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Images;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -38,6 +39,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         await FreshnessGate.ConfirmAsync(_manager, ct);
         ClusterLevel.Require(_manager, Formats.Standalones, "standalone containers");
         var before = _manager.Store.Current;
+        ImagePolicy.Require(before, request.Image);
         var surveys = await view.CallAllAsync(
             engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
         await Task.WhenAll(surveys.Found.Select(survey =>

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.Api.Access;
 
 namespace Orchestrator.Api.Http;
 
@@ -19,7 +20,8 @@ internal static class RequestBody
     {
         if (http.Request.ContentLength > Limit)
             throw TooLarge();
-        using var place = http.Features.GetRequiredFeature<RequestBodyLimiter>().None();
+        using var place = http.Features.GetRequiredFeature<RequestBodyLimiter>()
+            .None(http.Features.Get<UserSession>()?.Principal.Name);
         var reader = http.Request.BodyReader;
         while (true)
         {

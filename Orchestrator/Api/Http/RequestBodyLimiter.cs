@@ -1,41 +1,60 @@
+using System.Collections.Concurrent;
+
 namespace Orchestrator.Api.Http;
 
 /// <summary>
-/// How many large request bodies are in memory at once. The others wait half sent, which costs the daemon what a
-/// connection buffers and no more, however many clients send slowly.
+/// Limits how many large request bodies are in memory at once. The others wait half sent, which costs the daemon only a
+/// connection's buffer, however many clients send slowly.
 /// </summary>
 internal sealed class RequestBodyLimiter : IDisposable
 {
     public const int Count = 16;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    /// <summary>One user's slow requests must leave permits for the others.</summary>
+    private const int CountPerUser = 4;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly SemaphoreSlim _free = new(Count);
 
-    /// <summary>A request's part in it: no place yet, and none any more once it is disposed.</summary>
-    public Place None() => new(_free);
+    /// <summary>Users share a fixed number of semaphores, which bounds the memory.</summary>
+    private readonly ConcurrentDictionary<int, SemaphoreSlim> _shares = new();
 
-    public void Dispose() => _free.Dispose();
+    /// <param name="user">null for a local caller</param>
+    /// <returns>holds no permit yet, and none after it is disposed</returns>
+    public Place None(string? user = null) => new(this, user);
 
-    internal sealed class Place(SemaphoreSlim free) : IDisposable
+    public void Dispose()
     {
-        private bool _taken;
+        _free.Dispose();
+        foreach (var share in _shares.Values)
+            share.Dispose();
+    }
 
-        /// <exception cref="ApiException">none became free in time</exception>
+    internal sealed class Place(RequestBodyLimiter limiter, string? user) : IDisposable
+    {
+        private SemaphoreSlim? _share;
+        private SemaphoreSlim? _permit;
+
+        /// <exception cref="ApiException">no permit became free in time</exception>
         public async ValueTask TakeAsync(CancellationToken ct)
         {
-            if (_taken)
-                return;
-            if (!await free.WaitAsync(Patience, ct))
-                throw ApiException.Unavailable($"{Count} other large requests are still being sent: try again");
-            _taken = true;
+            if (user is not null)
+                _share ??= await WaitAsync(limiter._shares.GetOrAdd(
+                    user.GetHashCode(StringComparison.Ordinal) & 0xffff, static _ => new(CountPerUser)), ct);
+            _permit ??= await WaitAsync(limiter._free, ct);
         }
 
         public void Dispose()
         {
-            if (_taken)
-                free.Release();
-            _taken = false;
+            _permit?.Release();
+            _share?.Release();
+            (_permit, _share) = (null, null);
         }
+
+        private static async Task<SemaphoreSlim> WaitAsync(SemaphoreSlim permits, CancellationToken ct) =>
+            await permits.WaitAsync(Timeout, ct)
+                ? permits
+                : throw ApiException.Unavailable("too many other large requests are still being sent: try again");
     }
 }

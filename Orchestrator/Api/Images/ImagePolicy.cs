@@ -43,5 +43,7 @@ internal static class ImagePolicy
 
     /// <returns><c>docker.io/library/nginx</c>; null for an image id, which names no registry</returns>
     private static string? RepositoryOf(string image) =>
-        ImageName.TryParse(image, out var name) ? $"{name.Registry.ToLowerInvariant()}/{name.Path}" : null;
+        ImageName.TryParse(image, out var name) && !(image.Length == 64 && image.All(char.IsAsciiHexDigit))
+            ? $"{name.Registry.ToLowerInvariant()}/{name.Path}"
+            : null;
 }
