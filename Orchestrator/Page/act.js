@@ -1,16 +1,22 @@
 /** A dialog for a change: what will happen, the command for it, and what that says while it runs. */
 import { commandLine, copy, wasCopied } from './commands.js';
 import { stayBelow } from './controls.js';
-import { run, session } from './server.js';
+import { can, run } from './server.js';
 import { draw, h, redraw } from './view.js';
 
 let open = null;
+let finished = 0;
+
+/** Counts the changes made here, after which lists that the watch stream does not cover are read again. */
+export const finishedActs = () => finished;
 
 /**
  * @param offer.title, offer.text what it is about
- * @param offer.fields {name, label, value, type, hint}
+ * @param offer.permission one or several, without which there is no button
+ * @param offer.fields {name, label, value, type, hint, options}; options are pairs of a value and its label
  * @param offer.command(values) words of the command; null while something is missing
  * @param offer.preview(values) the same for one that only tells what would come of it
+ * @param offer.request(values) calls the API instead of the command; resolves to a function that draws the result
  * @param offer.danger the name to be typed before it goes
  * @param offer.verb of the button
  */
@@ -34,13 +40,19 @@ function act(offer) {
     document.body.append(dialog);
     drawAct();
     dialog.showModal();
-    dialog.querySelector('input')?.focus();
-    dialog.querySelector('input[type=text], input[type=number]')?.select();
+    const first = dialog.querySelector('input, select');
+    first?.focus();
+    first?.select?.();
 }
 
-/** A button that opens the dialog; nothing for those who may only look. */
+/**
+ * A button that opens the dialog; nothing for a caller without the permission.
+ * @param {string | null} kind
+ * @param {string | null} title
+ */
 export const actButton = (label, make, kind = null, title = null) =>
-    !session.LooksOnly && h('button', { class: kind, title, 'aria-label': title, onclick: () => act(make()) }, label);
+    [make().permission].flat().every(can)
+    && h('button', { class: kind, title, 'aria-label': title, onclick: () => act(make()) }, label);
 
 /** When people go elsewhere. */
 export function closeAct() {
@@ -85,7 +97,9 @@ function content(one) {
                     },
                 }),
             ),
+        one.result?.(),
         command
+            && !one.result
             && h(
                 'div',
                 { class: 'command' },
@@ -97,7 +111,7 @@ function content(one) {
                 ),
             ),
         one.output.length > 0 && outputOf(one.output),
-        h('p', { role: 'status', class: `end ${state}` }, wordsFor(one)),
+        h('p', { role: 'status', class: `end ${one.problem && offer.request ? 'failed' : state}` }, wordsFor(one)),
         h(
             'div',
             { class: 'buttons' },
@@ -119,27 +133,37 @@ function content(one) {
     );
 }
 
-const fieldOf = (one, field) =>
-    h(
+function fieldOf(one, field) {
+    const props = {
+        name: field.name,
+        value: one.values[field.name],
+        oninput: event => {
+            one.values[field.name] = event.target.value;
+            // What a preview has said was about other values.
+            Object.assign(one, { output: [], problem: '' });
+            drawAct();
+        },
+    };
+    return h(
         'label',
         { class: 'field' },
         h('span', null, field.label),
-        h('input', {
-            name: field.name,
-            type: field.type ?? 'text',
-            min: field.type === 'number' ? 0 : null,
-            value: one.values[field.name],
-            autocomplete: 'off',
-            spellcheck: 'false',
-            oninput: event => {
-                one.values[field.name] = event.target.value;
-                // What a preview has said was about other values.
-                Object.assign(one, { output: [], problem: '' });
-                drawAct();
-            },
-        }),
+        field.options
+            ? h(
+                  'select',
+                  props,
+                  field.options.map(([value, label]) => h('option', { value }, label)),
+              )
+            : h('input', {
+                  ...props,
+                  type: field.type ?? 'text',
+                  min: field.type === 'number' ? 0 : null,
+                  autocomplete: 'off',
+                  spellcheck: 'false',
+              }),
         field.hint && h('small', null, field.hint),
     );
+}
 
 /** What a command has said. */
 export const outputOf = output =>
@@ -152,9 +176,9 @@ export const outputOf = output =>
 function wordsFor(one) {
     switch (one.state) {
         case 'runs':
-            return 'Running. The change continues if you close this dialog.';
+            return one.offer.request ? 'Running…' : 'Running. The change continues if you close this dialog.';
         case 'done':
-            return 'Done.';
+            return one.result ? '' : 'Done.';
         case 'failed':
             return one.problem;
         default:
@@ -167,12 +191,25 @@ async function start(one, command, onlyTells = false) {
     drawAct();
     // The field where people were has gone.
     if (!one.dialog.contains(document.activeElement)) one.dialog.querySelector('.buttons button').focus();
-    const code = await perform(command, new Map(), one.output, one.stop.signal, drawAct);
-    if (typeof code === 'string') one.problem = code;
-    else if (code !== 0) one.problem = `The command failed with exit code ${code}.`;
-    one.state = onlyTells ? 'asks' : one.problem ? 'failed' : 'done';
+    if (one.offer.request) await request(one);
+    else {
+        const code = await perform(command, new Map(), one.output, one.stop.signal, drawAct);
+        if (typeof code === 'string') one.problem = code;
+        else if (code !== 0) one.problem = `The command failed with exit code ${code}.`;
+        one.state = onlyTells ? 'asks' : one.problem ? 'failed' : 'done';
+    }
+    finished++;
     drawAct();
     redraw();
+}
+
+/** After an error the fields return, so that they can be corrected. */
+async function request(one) {
+    try {
+        Object.assign(one, { result: await one.offer.request(one.values), state: 'done' });
+    } catch (error) {
+        Object.assign(one, { problem: error.message, state: 'asks' });
+    }
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The changes that the page offers, as commands. */
 import { cluster } from './cluster.js';
+import { can } from './server.js';
 import { isJob, modeOf, nodeName } from './states.js';
 import { imageOf } from './words.js';
 
@@ -19,6 +20,7 @@ export const canScale = service => !modeOf(service).startsWith('global');
 
 export const scale = service => ({
     title: `Scale ${service.Spec.Name}`,
+    permission: 'update service',
     fields: [
         {
             name: 'replicas',
@@ -39,16 +41,18 @@ export const updateImage = service => {
         image.trim() ? ['service', 'update', ...more, `--image=${image.trim()}`, serviceArgument(service)] : null;
     return {
         title: `Update the image of ${service.Spec.Name}`,
+        permission: 'update service',
         text: 'Tasks are replaced in a rolling update, according to the update policy of the service.',
         fields: [{ name: 'image', label: 'Image', value: imageOf(service.Spec.TaskTemplate?.ContainerSpec?.Image) }],
         command: ({ image }) => command(image),
-        preview: ({ image }) => command(image, '--dry-run'),
+        preview: can('plan service') && (({ image }) => command(image, '--dry-run')),
         verb: 'Update',
     };
 };
 
 export const restart = service => ({
     title: `Restart ${service.Spec.Name}`,
+    permission: 'update service',
     text: 'All tasks are replaced with identical ones in a rolling update.',
     command: () => ['service', 'update', '--force', serviceArgument(service)],
     verb: 'Restart',
@@ -56,6 +60,7 @@ export const restart = service => ({
 
 export const runJob = service => ({
     title: `Run ${service.Spec.Name} again`,
+    permission: 'update service',
     command: () => ['service', 'run', serviceArgument(service)],
     verb: 'Run',
 });
@@ -63,6 +68,7 @@ export const runJob = service => ({
 /** @param revision null: the one before the last change */
 export const rollBack = (service, revision = null) => ({
     title: revision ? `Roll ${service.Spec.Name} back to revision ${revision}` : `Roll ${service.Spec.Name} back`,
+    permission: revision ? 'rollback service' : 'update service',
     text: revision
         ? 'The service is restored to this revision. Its tasks are replaced in a rolling update.'
         : 'The last change to the service is reverted. Its tasks are replaced in a rolling update.',
@@ -72,6 +78,7 @@ export const rollBack = (service, revision = null) => ({
 
 export const promote = service => ({
     title: `Continue the update of ${service.Spec.Name}`,
+    permission: 'update service',
     text: 'The remaining tasks are replaced.',
     command: () => ['service', 'promote', serviceArgument(service)],
     verb: 'Continue update',
@@ -79,6 +86,7 @@ export const promote = service => ({
 
 export const abort = service => ({
     title: `Abort the update of ${service.Spec.Name}`,
+    permission: 'update service',
     text: 'All tasks are rolled back to the revision before the update.',
     command: () => ['service', 'abort', serviceArgument(service)],
     verb: 'Abort update',
@@ -86,6 +94,7 @@ export const abort = service => ({
 
 export const removeService = service => ({
     title: `Remove ${service.Spec.Name}`,
+    permission: 'delete service',
     text: 'The tasks of the service are stopped, and its history is deleted. This cannot be undone.',
     danger: service.Spec.Name,
     command: () => ['service', 'rm', serviceArgument(service)],
@@ -94,6 +103,7 @@ export const removeService = service => ({
 
 export const removeStack = stack => ({
     title: `Remove the stack ${stack}`,
+    permission: 'delete service',
     text: 'All its services, secrets, configs and networks are removed. Volumes are kept. This cannot be undone.',
     danger: stack,
     command: () => ['stack', 'rm', stack],
@@ -108,6 +118,7 @@ const Availabilities = {
 
 export const setAvailability = (node, availability) => ({
     title: `${Availabilities[availability][0]} ${nodeName(node)}`,
+    permission: 'update node',
     text: Availabilities[availability][1],
     command: () => [
         'node',
@@ -121,6 +132,7 @@ export const setAvailability = (node, availability) => ({
 
 export const addLabel = node => ({
     title: `Label ${nodeName(node)}`,
+    permission: 'update node',
     fields: [
         { name: 'label', label: 'Label', hint: 'key=value, such as disk=ssd. A label with the same key is replaced.' },
     ],
@@ -133,6 +145,7 @@ export const addLabel = node => ({
 
 export const removeLabel = (node, key) => ({
     title: `Remove the label ${key} from ${nodeName(node)}`,
+    permission: 'update node',
     text: 'Tasks whose constraints require the label are stopped on this node and rescheduled.',
     command: () => ['node', 'update', `--label-rm=${key}`, nodeArgument(node)],
     verb: 'Remove',
@@ -140,6 +153,7 @@ export const removeLabel = (node, key) => ({
 
 export const promoteNode = node => ({
     title: `Promote ${nodeName(node)} to manager`,
+    permission: ['update node', 'update node-role'],
     text: 'Managers store the cluster state and need a quorum: three managers tolerate one failure, five tolerate two.',
     command: () => ['node', 'promote', nodeArgument(node)],
     verb: 'Promote',
@@ -147,6 +161,7 @@ export const promoteNode = node => ({
 
 export const demoteNode = node => ({
     title: `Demote ${nodeName(node)} to worker`,
+    permission: ['update node', 'update node-role'],
     text: 'The node stops being a manager. Its tasks keep running.',
     danger: nodeName(node),
     command: () => ['node', 'demote', nodeArgument(node)],
@@ -155,6 +170,7 @@ export const demoteNode = node => ({
 
 export const removeNode = node => ({
     title: `Remove ${nodeName(node)} from the cluster`,
+    permission: 'delete node',
     text:
         node.Status.State === 'down'
             ? 'To return, the node must join the cluster again.'
@@ -167,6 +183,7 @@ export const removeNode = node => ({
 /** @param kind network, secret or config */
 export const removeThing = (kind, name, id) => ({
     title: `Remove the ${kind} ${name}`,
+    permission: `delete ${kind}`,
     text: `The ${kind} is removed only if no service uses it. This cannot be undone.`,
     danger: name,
     command: () => [kind, 'rm', named(name, id)],
@@ -174,4 +191,8 @@ export const removeThing = (kind, name, id) => ({
 });
 
 /** A command that the managers propose. */
-export const proposed = command => ({ title: 'Apply the suggested fix', command: () => command });
+export const proposed = command => ({
+    title: 'Apply the suggested fix',
+    permission: `update ${command[0]}`,
+    command: () => command,
+});

@@ -1,26 +1,34 @@
 /** Something that the server is asked for once, and again when it may be otherwise. */
+import { can, lacks } from './server.js';
 import { redraw } from './view.js';
 
 /** Before a question that failed is asked again, in milliseconds. */
 const Pause = 5_000;
 
 export class Answer {
+    /** @type {any} */
     value = undefined;
     /** Why there is no newer value; '' when there is one. */
     problem = '';
     #ask;
+    #permission;
     #mark = undefined;
     #isAsked = false;
     #isOld = false;
     #failed = 0;
 
-    constructor(ask) {
+    /** @param {string} [permission] nothing is requested without it */
+    constructor(ask, permission) {
         this.#ask = ask;
+        this.#permission = permission;
     }
 
     /** @param mark asked anew when this is another one than the last time */
     get(mark) {
-        if (mark !== this.#mark || (this.problem && performance.now() > this.#failed + Pause)) {
+        if (this.#permission && !can(this.#permission)) {
+            this.value = this.#mark = undefined;
+            this.problem = lacks(this.#permission);
+        } else if (mark !== this.#mark || (this.problem && performance.now() > this.#failed + Pause)) {
             this.#mark = mark;
             this.#load();
         }

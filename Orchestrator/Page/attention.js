@@ -6,7 +6,7 @@ import { Growth } from './controls.js';
 import { lastWords } from './lastwords.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
-import { now, read } from './server.js';
+import { can, now, read } from './server.js';
 import { nodeName } from './states.js';
 import { troubles } from './troubles.js';
 import { h } from './view.js';
@@ -81,7 +81,8 @@ export class Attention {
                         'p',
                         { class: 'help' },
                         one.newest && link(['tasks', one.newest.ID], { class: 'button' }, 'View task'),
-                        link(['services', one.service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
+                        can('read log')
+                            && link(['services', one.service.Spec.Name, 'logs'], { class: 'button' }, 'Logs'),
                         one.kind === 'failing'
                             && one.service.PreviousSpec
                             && actButton('Roll back', () => rollBack(one.service)),
@@ -114,7 +115,7 @@ export class Attention {
         if (!this.explanations.has(one.key))
             this.explanations.set(
                 one.key,
-                new Answer(() => read(`api/swarmnet/v1/explain/services/${one.service.ID}`)),
+                new Answer(() => read(`api/swarmnet/v1/explain/services/${one.service.ID}`), 'read service'),
             );
         const answer = this.explanations.get(one.key);
         const next = answer.get(`${Math.floor(now() / Fresh)} ${one.tasks.length}`)?.Next;

@@ -1,5 +1,5 @@
 /** The cluster as the server tells it: everything at first, then each change. */
-import { Refusal, ask, lines, now } from './server.js';
+import { Refusal, ask, can, lines, now } from './server.js';
 import { keepReading } from './streams.js';
 import { redraw } from './view.js';
 
@@ -13,6 +13,8 @@ export const cluster = {
     problem: '',
     /** Counts what was told. */
     changes: 0,
+    /** Counts the connections of the watch stream. */
+    connections: 0,
     nodes: new Map(),
     services: new Map(),
     tasks: new Map(),
@@ -42,6 +44,7 @@ function take(message) {
     if (message.Whole)
         for (const all of ['nodes', 'services', 'tasks', 'reserved', 'byService', 'byNode']) cluster[all].clear();
     cluster.changes++;
+    if (message.Whole) cluster.connections++;
     for (const kind of message.Whole ? Object.keys(cluster.lists) : (message.Lists ?? [])) cluster.lists[kind]++;
     for (const node of message.Nodes ?? []) cluster.nodes.set(node.ID, node);
     for (const service of message.Services ?? []) cluster.services.set(service.ID, service);
@@ -83,12 +86,16 @@ function join(groups, key, task) {
 /** Follows the cluster for as long as the page is open. */
 export function follow() {
     return keepReading(listen, error => {
-        cluster.problem = error.message;
+        cluster.problem = can('read overview') ? error.message : '';
         redraw();
     });
 }
 
 async function listen(stop, goesOn) {
+    if (!can('read overview')) {
+        Object.assign(cluster, { known: false, problem: '' });
+        return false;
+    }
     let silence = 0;
     const hear = () => {
         clearTimeout(silence);

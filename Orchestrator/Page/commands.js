@@ -1,9 +1,12 @@
 /** Every change is a command of swarmnet: people can copy it, and the server runs the very same one. */
+import { scopeFlags } from './scope.js';
 import { redraw } from './view.js';
 
 const quoted = text => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-export const commandLine = command => ['swarmnet', ...command].map(quoted).join(' ');
+export const commandLine = command => ['swarmnet', ...scopeFlags(command), ...command].map(quoted).join(' ');
+
+export const createServiceLine = () => commandLine(['service', 'create', '--name', 'web', 'IMAGE']);
 
 /** The command in a line that the managers propose; null when it is not a plain swarmnet command. */
 export function commandIn(line) {

@@ -3,7 +3,8 @@ import { outputOf, perform } from './act.js';
 import { commandLine, copy, wasCopied } from './commands.js';
 import { Main, draft, filesToSend, isStackName, missingFiles, takeFiles } from './draft.js';
 import { filesOf, hasFiles } from './dropped.js';
-import { session } from './server.js';
+import { quotaSummary } from './namespaces.js';
+import { can, canDeploy } from './server.js';
 import { stackList, stacks } from './stacks.js';
 import { h, redraw } from './view.js';
 import { bytes } from './words.js';
@@ -27,14 +28,14 @@ function draw() {
     const stack = draft.stack.trim();
     const isName = isStackName(stack);
     const command = verb => ['stack', verb, `--compose-file=${Main}`, ...(draft.prune ? ['--prune'] : []), stack];
-    const ready = isName && draft.text.trim() !== '' && last.state !== 'runs' && !session.LooksOnly;
+    const ready = isName && draft.text.trim() !== '' && last.state !== 'runs' && canDeploy();
     return h(
         'div',
         { class: 'deploy', ondragover: allowFiles, ondrop: drop },
         h('h1', { tabindex: -1 }, 'Deploy'),
+        quotaSummary(),
         h('p', { class: 'soft' }, 'Paste a Compose file, or drop it here with the files that it refers to.'),
-        session.LooksOnly
-            && h('p', { class: 'why' }, 'This session is read-only, so you cannot deploy.'),
+        !canDeploy() && h('p', { class: 'why' }, 'This session is read-only, so you cannot deploy.'),
         h(
             'div',
             { class: 'columns' },
@@ -152,7 +153,7 @@ function draw() {
                     { class: 'buttons' },
                     h(
                         'button',
-                        { disabled: !ready, onclick: () => start(command('diff'), false) },
+                        { disabled: !ready || !can('plan service'), onclick: () => start(command('diff'), false) },
                         'Preview changes',
                     ),
                     h(

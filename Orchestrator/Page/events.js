@@ -3,7 +3,7 @@ import { cluster } from './cluster.js';
 import { Growth, filterField, table } from './controls.js';
 import { textFilter } from './filter.js';
 import { link, remember, remembered } from './route.js';
-import { ask, lines, now } from './server.js';
+import { ask, can, lines, now } from './server.js';
 import { keepReading } from './streams.js';
 import { h, redraw } from './view.js';
 import { capital, fullMoment, moment } from './words.js';
@@ -19,6 +19,7 @@ export function eventsView() {
     let problem = 'Loading…';
 
     async function listen({ signal }, goesOn) {
+        if (!can('read event')) return;
         const question = place ? { after: place } : { since: Math.floor(now() / 1000) - 86_400 };
         const answer = await ask('api/events', { tasks: 1, ...question }, { signal });
         problem = '';

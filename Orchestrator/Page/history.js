@@ -23,6 +23,7 @@ export function history(service, revisions, problem) {
                     h('b', null, `Revision ${revision.Number}`),
                     revision.Current && badge('current', 'good'),
                     h('span', { class: 'soft', title: fullMoment(revision.CreatedAt) }, ago(revision.CreatedAt)),
+                    revision.MadeBy && h('span', { class: 'soft' }, `by ${revision.MadeBy}`),
                     revision.Running > 0 && h('span', { class: 'soft' }, `${revision.Running} running`),
                     !revision.Current
                         && actButton('Roll back to this revision', () => rollBack(service, revision.Number)),

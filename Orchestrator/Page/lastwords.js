@@ -1,7 +1,7 @@
 /** The last lines of a task that has ended: most often they say why. */
 import { Answer } from './answer.js';
 import { frames } from './frames.js';
-import { ask } from './server.js';
+import { ask, can } from './server.js';
 import { h } from './view.js';
 
 const Lines = 3;
@@ -10,6 +10,7 @@ const Lines = 3;
 const known = new Map();
 
 export function lastWords(task) {
+    if (!can('read log')) return null;
     if (!known.has(task.ID)) {
         if (known.size > 200) known.clear();
         known.set(

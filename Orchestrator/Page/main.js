@@ -1,22 +1,29 @@
 /** Puts the page together: who is signed in, where people are, and what is drawn there. */
-import { closeAct, drawAct } from './act.js';
+import { closeAct, drawAct, finishedActs } from './act.js';
+import { Answer } from './answer.js';
+import { auditView } from './audit.js';
 import { cluster, follow } from './cluster.js';
 import { deployView } from './deploy.js';
 import { eventsView } from './events.js';
 import { mapView } from './map.js';
+import { namespaceProblem, namespaceSwitch, refreshNamespaces } from './namespaces.js';
 import { nodeView, nodesView } from './nodes.js';
 import { followLinks, here, link } from './route.js';
-import { openSession, session } from './server.js';
+import { can, lacks, now, openSession, session, showsDeploy } from './server.js';
 import { serviceView } from './service.js';
 import { servicesView } from './services.js';
-import { askToSignIn, signIn, storedToken, takeToken } from './signin.js';
+import { askToSignIn, base, signIn, storedToken, takeToken } from './signin.js';
 import { taskView } from './task.js';
 import { configsView, networksView, secretsView } from './things.js';
+import { usersView } from './users.js';
 import { draw, h, painter, redraw } from './view.js';
 import { capital, fullMoment, number } from './words.js';
 
 /** Ages go on when nothing else happens. */
 const Tick = 5_000;
+
+/** Milliseconds until a user's new roles show. A lost role also ends the watch stream, which is noticed at once. */
+const SessionInterval = 30_000;
 
 /** Without the names that every object has: what stands here comes from the address. */
 const Views = {
@@ -29,6 +36,8 @@ const Views = {
     secrets: secretsView,
     configs: configsView,
     events: eventsView,
+    users: usersView,
+    audit: auditView,
 };
 const Single = { __proto__: null, services: serviceView, nodes: nodeView, tasks: taskView };
 const Menu = [
@@ -40,7 +49,30 @@ const Menu = [
     ['secrets', 'Secrets'],
     ['configs', 'Configs'],
     ['events', 'Events'],
+    ['users', 'Users'],
+    ['audit', 'Audit log'],
 ];
+
+/** What a view needs beside the watch stream. */
+const Permissions = {
+    __proto__: null,
+    networks: 'read network',
+    secrets: 'read secret',
+    configs: 'read config',
+    events: 'read event',
+    users: 'read user',
+    audit: 'read audit',
+};
+
+const needsWatch = kind => kind !== 'users' && kind !== 'audit';
+
+/** @returns a permission that the view needs and the caller lacks, if any */
+function missingFor(kind) {
+    if (kind === 'deploy' && !showsDeploy()) return 'create service';
+    return [needsWatch(kind) && 'read overview', Permissions[kind]].find(one => one && !can(one));
+}
+
+const userSession = new Answer(openSession);
 
 let view = null;
 let place = null;
@@ -75,7 +107,10 @@ const nothing = () =>
     );
 
 function paint() {
-    document.title = `${view.title} · swarmnet`;
+    document.title = view ? `${view.title} · swarmnet` : 'swarmnet';
+    if (session.Node) refreshNamespaces();
+    if (session.User)
+        userSession.get(`${Math.floor(now() / SessionInterval)} ${finishedActs()} ${cluster.connections}`);
     const [kind = ''] = here().parts;
     draw(
         document.getElementById('page'),
@@ -84,7 +119,8 @@ function paint() {
             'nav',
             { class: 'menu', 'aria-label': 'Views' },
             link([], { class: 'brand' }, 'swarmnet'),
-            Menu.map(([path, title]) =>
+            namespaceSwitch(),
+            Menu.filter(([path]) => !missingFor(path)).map(([path, title]) =>
                 link(
                     path ? [path] : [],
                     {
@@ -100,8 +136,9 @@ function paint() {
                     'div',
                     { class: 'who' },
                     session.LooksOnly && h('span', { class: 'badge' }, 'read-only'),
+                    session.User && h('b', { title: 'Signed-in user' }, session.User),
                     h('span', { title: `Signed in until ${fullMoment(session.ExpiresAt)}` }, session.Node),
-                    h('button', { class: 'small', onclick: () => askToSignIn('') }, 'Sign out'),
+                    h('button', { class: 'small', onclick: signOut }, 'Sign out'),
                 ),
         ),
         h(
@@ -116,15 +153,25 @@ function paint() {
                     cluster.known ? '; showing the last known state.' : '.',
                 ),
         ),
-        h(
-            'main',
-            { id: 'main', class: cluster.problem ? 'stale' : null },
-            cluster.known
-                ? h('div', { key: place }, view.draw())
-                : !cluster.problem && h('p', { class: 'empty' }, 'Loading the cluster state…'),
-        ),
+        h('main', { id: 'main', class: cluster.problem ? 'stale' : null }, content(kind)),
     );
     drawAct();
+}
+
+function content(kind) {
+    const missing = missingFor(kind);
+    const problem = session.Node && (namespaceProblem() || (missing && lacks(missing)));
+    if (problem)
+        return h('div', null, h('h1', { tabindex: -1 }, 'No access'), h('p', { class: 'empty' }, problem));
+    return view && (cluster.known || !needsWatch(kind))
+        ? h('div', { key: place }, view.draw())
+        : !cluster.problem && h('p', { class: 'empty' }, 'Loading the cluster state…');
+}
+
+/** The next user may have no role in this namespace, and so starts from the map of their own. */
+function signOut() {
+    if (session.User) history.replaceState(null, '', base);
+    askToSignIn('');
 }
 
 function counted(path) {
@@ -178,7 +225,10 @@ painter(paint);
 followLinks(move);
 document.addEventListener('keydown', keys);
 window.addEventListener('hashchange', () => untilSignedIn().then(redraw));
-move();
+window.addEventListener('storage', () => storedToken() && openSession().catch(() => {}));
+paint();
+// Views open their streams at once, which needs the session's namespace and permissions.
 await untilSignedIn();
+move();
 setInterval(redraw, Tick);
 follow();

@@ -1,9 +1,12 @@
 /** The first view: what waits or fails, and every node with its tasks as small cells. */
 import { Attention } from './attention.js';
 import { ageOf, cluster, kept } from './cluster.js';
+import { createServiceLine } from './commands.js';
 import { badge, filterField } from './controls.js';
 import { nodeFilter, taskFilter } from './filter.js';
+import { quotaSummary } from './namespaces.js';
 import { addressOf, link, remember, remembered } from './route.js';
+import { showsDeploy } from './server.js';
 import { Kinds, Recent, kindOf, lastFailures, nodeName, reasonOf, stateOfNode } from './states.js';
 import { needsUsage, usage } from './usage.js';
 import { h, redraw } from './view.js';
@@ -53,6 +56,7 @@ export function mapView() {
             'div',
             { attach: needsUsage },
             h('h1', { tabindex: -1 }, 'Map'),
+            quotaSummary(),
             attention.draw(
                 one =>
                     !filter
@@ -104,9 +108,11 @@ export function mapView() {
                     'p',
                     { class: 'empty' },
                     'There are no services yet. ',
-                    link(['deploy'], null, 'Deploy a Compose file'),
-                    ', or create a service: ',
-                    h('code', null, 'swarmnet service create --name web IMAGE'),
+                    showsDeploy() && [
+                        link(['deploy'], null, 'Deploy a Compose file'),
+                        ', or create a service: ',
+                        h('code', null, createServiceLine()),
+                    ],
                 ),
             nodes.length === 0
                 && h('p', { class: 'empty' }, filter ? 'Nothing matches the filter.' : 'The cluster has no nodes.'),

@@ -57,7 +57,7 @@ export function nodesView() {
 
 export function nodeView([id]) {
     const growth = new Growth();
-    const explanation = new Answer(() => read(`api/swarmnet/v1/explain/nodes/${encodeURIComponent(id)}`));
+    const explanation = new Answer(() => read(`api/swarmnet/v1/explain/nodes/${encodeURIComponent(id)}`), 'read node');
 
     function draw() {
         const node = cluster.nodes.get(id) ?? [...cluster.nodes.values()].find(one => nodeName(one) === id);

@@ -1,4 +1,5 @@
 /** Where in the page people are: each view has an address of its own, relative to the page's folder. */
+import { scopeQuery } from './scope.js';
 import { base } from './signin.js';
 import { h, redraw } from './view.js';
 
@@ -23,7 +24,7 @@ function decoded(part) {
     }
 }
 
-export const addressOf = (...parts) => base.href + parts.map(encodeURIComponent).join('/');
+export const addressOf = (...parts) => base.href + parts.map(encodeURIComponent).join('/') + scopeQuery();
 
 /** @param to parts of the path */
 export const link = (to, props, ...children) => h('a', { href: addressOf(...to), ...props }, ...children);

@@ -1,5 +1,7 @@
 /** All that the page asks of its server. */
+import { pinNamespace, scoped } from './scope.js';
 import { askToSignIn, base, storedToken } from './signin.js';
+import { redraw } from './view.js';
 
 /** Why there is no answer, or no more of it, in words for people. The status is the server's, if it had one. */
 export class Refusal extends Error {
@@ -9,8 +11,29 @@ export class Refusal extends Error {
     }
 }
 
-/** What this browser may do, and which host answers. */
+/**
+ * What this browser may do, and which host answers. A token of `swarmnet ui` has no user and no list of permissions.
+ * @type {{LooksOnly: boolean, ExpiresAt: string, Node: string, User?: string, Permissions?: string[],
+ *   ClusterPermissions?: string[]}}
+ */
 export const session = { LooksOnly: true, ExpiresAt: '', Node: '' };
+
+/**
+ * Whether the server would allow it in this namespace. Denied requests fill the audit log, so views check first.
+ * @param {string} permission such as `update service`
+ */
+export function can(permission) {
+    if (session.Permissions) return session.Permissions.includes(permission);
+    const [verb, kind] = permission.split(' ');
+    return !['user', 'role', 'audit'].includes(kind) && (verb === 'read' || !session.LooksOnly);
+}
+
+export const canDeploy = () => can('create service') || can('update service');
+
+/** A read-only token of `swarmnet ui` has the view too, with its buttons disabled. */
+export const showsDeploy = () => !session.User || canDeploy();
+
+export const lacks = permission => `You lack the permission “${permission}”.`;
 
 /** How far the server's clock is ahead, in milliseconds. */
 let ahead = 0;
@@ -25,15 +48,21 @@ export async function openSession() {
     const time = Date.parse(answer.headers.get('Date'));
     // The header has whole seconds.
     ahead = Math.abs(time - Date.now()) > 3000 ? time - Date.now() : 0;
-    Object.assign(session, await answer.json());
+    const next = await answer.json();
+    // Tabs share the token, and another tab may have signed in as someone else.
+    if (session.Node && next.User !== session.User) location.reload();
+    Object.assign(session, next);
+    if (next.User) pinNamespace(next.Namespace);
+    redraw();
 }
 
 /**
  * @param path from the page's folder on
  * @param question names and values that come behind it; those without a value are left out
+ * @param options those of fetch; unscoped: the request selects no namespace
  */
 export async function ask(path, question = {}, options = {}) {
-    const address = new URL(path, base);
+    const address = new URL(options.unscoped ? path : scoped(path), base);
     for (const [name, value] of Object.entries(question))
         if (value !== undefined && value !== null && value !== '' && value !== false)
             address.searchParams.set(name, value === true ? '1' : value);
@@ -44,6 +73,8 @@ export async function ask(path, question = {}, options = {}) {
     if (answer.ok) return answer;
     // Several answers may say so; the first one takes the token away.
     if (answer.status === 401) askToSignIn(storedToken() && 'The token has expired or was revoked.');
+    // The user's roles have changed since the session was read.
+    if (answer.status === 403 && session.User && path !== 'session') await openSession().catch(() => {});
     throw new Refusal(await reasonOf(answer), answer.status);
 }
 

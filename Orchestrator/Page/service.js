@@ -8,7 +8,7 @@ import { Growth, nodeLink } from './controls.js';
 import { history } from './history.js';
 import { Logs } from './logs.js';
 import { here, link } from './route.js';
-import { now, read } from './server.js';
+import { can, lacks, now, read } from './server.js';
 import { tasksCell } from './services.js';
 import { settings } from './settings.js';
 import { isJob, progressOf, stackOf, updateOf } from './states.js';
@@ -21,17 +21,23 @@ const Fresh = 30_000;
 
 const Tabs = [
     ['', 'Tasks'],
-    ['logs', 'Logs'],
-    ['history', 'History'],
+    ['logs', 'Logs', 'read log'],
+    ['history', 'History', 'read service'],
     ['settings', 'Settings'],
 ];
 
 export function serviceView([name]) {
     const attention = new Attention();
     const growth = new Growth();
-    const revisions = new Answer(() => read(`api/swarmnet/v1/services/${serviceNamed(name).ID}/revisions`));
-    const networks = new Answer(() => read('api/networks'));
-    const explanation = new Answer(() => read(`api/swarmnet/v1/explain/services/${serviceNamed(name).ID}`));
+    const revisions = new Answer(
+        () => read(`api/swarmnet/v1/services/${serviceNamed(name).ID}/revisions`),
+        'read service',
+    );
+    const networks = new Answer(() => read('api/networks'), 'read network');
+    const explanation = new Answer(
+        () => read(`api/swarmnet/v1/explain/services/${serviceNamed(name).ID}`),
+        'read service',
+    );
     let logs = null;
 
     function draw() {
@@ -76,7 +82,7 @@ export function serviceView([name]) {
             h(
                 'nav',
                 { class: 'tabs', 'aria-label': service.Spec.Name },
-                Tabs.map(([path, title]) =>
+                Tabs.filter(([, , permission]) => !permission || can(permission)).map(([path, title]) =>
                     link(
                         ['services', service.Spec.Name, ...(path ? [path] : [])],
                         { key: path, 'aria-current': path === tab ? 'page' : null },
@@ -91,6 +97,7 @@ export function serviceView([name]) {
     function content(service, tab) {
         switch (tab) {
             case 'logs':
+                if (!can('read log')) return h('p', { class: 'empty' }, lacks('read log'));
                 // Another service may get the same name.
                 if (logs?.path !== `api/services/${service.ID}`)
                     logs = new Logs(`api/services/${service.ID}`, () => cluster.services.has(service.ID), {

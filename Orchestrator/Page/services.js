@@ -1,8 +1,11 @@
 /** All services, and those of a stack together. */
 import { cluster } from './cluster.js';
+import { createServiceLine } from './commands.js';
 import { Growth, badge, filterField, table } from './controls.js';
 import { serviceFilter } from './filter.js';
+import { quotaSummary } from './namespaces.js';
 import { link, remembered } from './route.js';
+import { showsDeploy } from './server.js';
 import { countOf, isJob, modeOf, progressOf, stackOf, updateOf } from './states.js';
 import { troubles } from './troubles.js';
 import { h } from './view.js';
@@ -45,11 +48,12 @@ export function servicesView() {
                 'div',
                 null,
                 h('h1', { tabindex: -1 }, 'Services'),
+                quotaSummary(),
                 h(
                     'div',
                     { class: 'tools' },
                     filterField('web, label:tier=front', true),
-                    link(['deploy'], { class: 'button' }, 'Deploy a stack'),
+                    showsDeploy() && link(['deploy'], { class: 'button' }, 'Deploy a stack'),
                 ),
                 table(
                     'Services',
@@ -59,8 +63,10 @@ export function servicesView() {
                     growth,
                     cluster.services.size > 0
                         ? 'No services match the filter.'
-                        : 'There are no services yet. Deploy a Compose file, or create a service: '
-                              + 'swarmnet service create --name web IMAGE',
+                        : showsDeploy()
+                          ? 'There are no services yet. Deploy a Compose file, or create a service: '
+                            + createServiceLine()
+                          : 'There are no services yet.',
                 ),
             );
         },

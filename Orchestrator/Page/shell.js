@@ -1,5 +1,6 @@
 /** Joins xterm.js to a command in a task. This module and the library load when the first terminal opens. */
 import { Kind, TaskChannel } from './channel.js';
+import { scoped } from './scope.js';
 import { ask } from './server.js';
 import { base } from './signin.js';
 
@@ -38,7 +39,7 @@ export async function runShell(element, task, command, started, signal) {
     sizes.observe(element);
 
     const request = { Cmd: command, Stdin: true, Tty: true, Columns: terminal.cols, Rows: terminal.rows };
-    const channel = new TaskChannel(new URL(path, base), request, (frame, consumed) => {
+    const channel = new TaskChannel(new URL(scoped(path), base), request, (frame, consumed) => {
         if (frame.kind === Kind.Ready) started();
         terminal.write(frame.payload, consumed);
     });

@@ -5,7 +5,7 @@ import { facts, nodeLink, sign } from './controls.js';
 import { Logs } from './logs.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
-import { read } from './server.js';
+import { can, read } from './server.js';
 import { isOver, kindOf, reasonOf } from './states.js';
 import { TaskTerminal } from './terminal.js';
 import { needsUsage, usage } from './usage.js';
@@ -13,8 +13,8 @@ import { h } from './view.js';
 import { ago, bytes, count, cpus, fullMoment, imageOf, lasting } from './words.js';
 
 export function taskView([id]) {
-    const details = new Answer(() => read(`api/tasks/${encodeURIComponent(id)}`));
-    const explanation = new Answer(() => read(`api/swarmnet/v1/explain/tasks/${encodeURIComponent(id)}`));
+    const details = new Answer(() => read(`api/tasks/${encodeURIComponent(id)}`), 'read task');
+    const explanation = new Answer(() => read(`api/swarmnet/v1/explain/tasks/${encodeURIComponent(id)}`), 'read task');
     const terminal = new TaskTerminal(id);
     let logs = null;
 
@@ -100,11 +100,11 @@ export function taskView([id]) {
                             && h('span', { class: 'mono cut' }, more.Status.ContainerStatus.ContainerID),
                     ],
                 ]),
-                kind === 'running' && use(task, more),
+                kind === 'running' && can('read usage') && use(task, more),
                 others(task),
             ),
             terminal.draw(task.State === 'running' || task.State === 'starting'),
-            kind !== 'waiting' && logs.draw(),
+            kind !== 'waiting' && can('read log') && logs.draw(),
         );
     }
 

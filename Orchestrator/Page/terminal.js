@@ -1,5 +1,5 @@
 /** The terminal section of a task's view. */
-import { session } from './server.js';
+import { can } from './server.js';
 import { h, redraw } from './view.js';
 
 /** Uses bash where the task has it. */
@@ -18,7 +18,7 @@ export class TaskTerminal {
 
     /** @param {boolean} isRunning whether a new session can start */
     draw(isRunning) {
-        if (session.LooksOnly || !(isRunning || this.#number)) return null;
+        if (!can('create exec') || !(isRunning || this.#number)) return null;
         /** @type {(label: string, number: number) => object} */
         const button = (label, number) => h('button', { key: label, onclick: () => this.#show(number) }, label);
         return h(

@@ -3,14 +3,15 @@ import { removeThing } from './acts.js';
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
 import { cluster } from './cluster.js';
+import { commandLine } from './commands.js';
 import { Growth, badge, filterField, labelBadges, table } from './controls.js';
 import { textFilter } from './filter.js';
 import { link, remembered } from './route.js';
-import { read } from './server.js';
+import { can, read, session } from './server.js';
 import { h, redraw } from './view.js';
 import { ago, byName, count } from './words.js';
 
-function listView(kind, title, path, columns, nameOf, empty, more) {
+function listView(kind, title, path, columns, nameOf, more) {
     return () => {
         const growth = new Growth();
         const list = new Answer(() =>
@@ -52,7 +53,7 @@ function listView(kind, title, path, columns, nameOf, empty, more) {
                           rows,
                           one => one.ID ?? one.Id,
                           growth,
-                          all.length > 0 ? `No ${kind}s match the filter.` : empty,
+                          all.length > 0 ? `No ${kind}s match the filter.` : empty(kind),
                       ),
             );
         }
@@ -75,6 +76,11 @@ function listView(kind, title, path, columns, nameOf, empty, more) {
         return { title, draw };
     };
 }
+
+const empty = kind =>
+    kind === 'network' || (session.User && !can(`create ${kind}`))
+        ? `There are no ${kind}s.`
+        : `There are no ${kind}s. Create one: ${commandLine([kind, 'create', 'NAME', 'FILE'])}`;
 
 const usersOf = network =>
     [...cluster.services.values()].filter(service =>
@@ -108,7 +114,6 @@ export const networksView = listView(
         { title: 'Created', cell: one => ago(one.Created) },
     ],
     one => one.Name,
-    'There are no networks.',
 );
 
 const fileColumns = [
@@ -159,7 +164,6 @@ export const secretsView = listView(
     'api/secrets',
     fileColumns,
     one => one.Spec.Name,
-    'There are no secrets. Create one: swarmnet secret create NAME FILE',
     (one, answer) => versions(answer),
 );
 
@@ -172,7 +176,6 @@ export const configsView = listView(
     'api/configs',
     fileColumns,
     one => one.Spec.Name,
-    'There are no configs. Create one: swarmnet config create NAME FILE',
     (one, answer) => [
         h('pre', { class: 'output', tabindex: 0, 'aria-label': 'Content' }, textOf(one.Spec.Data)),
         versions(answer),

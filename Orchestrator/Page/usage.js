@@ -1,5 +1,5 @@
 /** What running tasks use: all nodes are asked, so only while somebody looks, and seldom in a large cluster. */
-import { read } from './server.js';
+import { can, read } from './server.js';
 import { redraw } from './view.js';
 
 const Pause = 4_000;
@@ -26,7 +26,7 @@ async function ask() {
     let first = before.size === 0;
     while (wanted > 0) {
         const began = performance.now();
-        if (!document.hidden)
+        if (!document.hidden && can('read usage'))
             try {
                 take(await read('api/swarmnet/v1/usage'));
                 usage.problem = '';

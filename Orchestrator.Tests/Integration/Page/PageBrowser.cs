@@ -32,9 +32,11 @@ internal sealed class PageBrowser : IAsyncDisposable
 
     /// <summary>A browser without a past, at the address that the command prints.</summary>
     /// <param name="arguments">of swarmnet ui</param>
-    public async Task<IPage> OpenAsync(DaemonProcess daemon, params string[] arguments)
+    public async Task<IPage> OpenAsync(DaemonProcess daemon, params string[] arguments) =>
+        await OpenAsync((await daemon.SwarmnetAsync(["ui", "--no-open", .. arguments])).Succeeded());
+
+    public async Task<IPage> OpenAsync(string address)
     {
-        var address = (await daemon.SwarmnetAsync(["ui", "--no-open", .. arguments])).Succeeded();
         var context = await _browser.NewContextAsync(new BrowserNewContextOptions
         {
             ViewportSize = new ViewportSize { Width = 1400, Height = 900 },

@@ -49,6 +49,9 @@ public sealed record PageSessionDto
     public string? User { get; set; }
 
     public IReadOnlyList<string>? Permissions { get; set; }
+
+    /// <summary>The permissions that the user has in all namespaces.</summary>
+    public IReadOnlyList<string>? ClusterPermissions { get; set; }
 }
 
 /// <summary>A command of <c>swarmnet</c>, to be run by the daemon.</summary>
