@@ -7,7 +7,7 @@ import { remembered } from './route.js';
 import { now, read, session } from './server.js';
 import { addRole, createUser, issueCredential, removeRole, removeUser, revokeCredential } from './useracts.js';
 import { h } from './view.js';
-import { fullMoment, lasting } from './words.js';
+import { fullMoment, lasting, shortId } from './words.js';
 
 /** @typedef {{ID: string, Kind: string, Namespace?: string, CreatedAt: string, ExpiresAt: string}} Credential */
 /** @typedef {{ID: string, Name: string, Roles: string[], Credentials: Credential[]}} User */
@@ -68,7 +68,11 @@ const columns = roleNames => [
     { title: 'Credentials', isLong: true, cell: credentialsCell },
     {
         title: '',
-        cell: user => actButton('Remove', () => removeUser(user), 'small danger', `Remove the user ${user.Name}`),
+        cell: user => [
+            actButton('Issue a credential', () => issueCredential(user), 'small'),
+            ' ',
+            actButton('Remove', () => removeUser(user), 'small danger', `Remove the user ${user.Name}`),
+        ],
     },
 ];
 
@@ -103,7 +107,7 @@ const credentialsCell = user =>
                 'li',
                 { key: credential.ID },
                 `${credential.Kind} `,
-                h('span', { class: 'mono' }, credential.ID),
+                h('span', { class: 'mono', title: credential.ID }, shortId(credential.ID)),
                 h(
                     'span',
                     { class: left > 0 ? 'soft' : 'warn', title: fullMoment(credential.ExpiresAt) },
@@ -114,9 +118,4 @@ const credentialsCell = user =>
             );
         }),
         user.Credentials.length === 0 && h('li', { key: 'none', class: 'soft' }, 'none'),
-        h(
-            'li',
-            { key: 'issue' },
-            actButton('Issue a credential', () => issueCredential(user), 'small'),
-        ),
     );

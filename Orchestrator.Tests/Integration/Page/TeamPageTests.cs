@@ -224,8 +224,9 @@ internal sealed class TeamPageTests
             _responses.Enqueue(response);
     };
 
-    /// <summary>Without the session, whose first request finds out the namespace.</summary>
-    private string[] ApiPaths() => [.. _responses.Select(one => one.Url[_address.Length..]).Where(path => path != "session")];
+    /// <summary>Without the requests for signing in, which come before the namespace is known.</summary>
+    private string[] ApiPaths() =>
+        [.. _responses.Select(one => one.Url[_address.Length..]).Where(path => path is not ("session" or "api/swarmnet/v1/sign-in"))];
 
     private static ILocator Menu(IPage page) => page.GetByRole(AriaRole.Navigation, new() { Name = "Views" });
 
