@@ -29,6 +29,8 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
                 FileCookie.Set(http, settings, user.ExpiresAt, basePath);
             (session.User, session.ExpiresAt) = (user.Name, user.ExpiresAt);
             session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(one => one.ToString())];
+            session.ClusterPermissions =
+                [.. PermissionCatalog.All.Where(one => caller.Has(one, Namespaces.All)).Select(one => one.ToString())];
             session.LooksOnly = PermissionCatalog.All.All(one => one.Verb == Verb.Read || !caller.Has(one));
         }
         else
