@@ -43,7 +43,7 @@ public sealed class SwarmEndpointTests
             new SilenceLimits(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3))));
     }
 
-    [TestCase("""{"AutoLockManagers":true}""", 501, "AutoLockManagers")]
+    [TestCase("""{"Spec":{"CAConfig":{"SigningCACert":"x"}}}""", 501, "CAConfig: a new cluster creates its own CA")]
     [TestCase("""{"DefaultAddrPool":["10.20.0.0"]}""", 400, "invalid default address pool 10.20.0.0")]
     [TestCase("""{"DefaultAddrPool":["10.20.0.0/16"],"SubnetSize":12}""", 400, "invalid default address pool 10.20.0.0/16")]
     [TestCase("""{"SubnetSize":30}""", 400, "invalid default address pool mask length 30")]
@@ -157,8 +157,7 @@ public sealed class SwarmEndpointTests
     [TestCase("""{"Labels":{"swarmnet.suspect-after":"5s"}}""", 400, "label swarmnet.suspect-after: 5s is too short")]
     [TestCase("""{"Labels":{"swarmnet.suspect-after":"15s"}}""", 400, "label swarmnet.suspect-after: 15s must be shorter than the heartbeat timeout of 15s")]
     [TestCase("""{"Labels":{"swarmnet.reschedule-after":"later"}}""", 400, "label swarmnet.reschedule-after: invalid value 'later': expected never or a duration such as 10m")]
-    [TestCase("""{"EncryptionConfig":{"AutoLockManagers":true}}""", 501, "EncryptionConfig.AutoLockManagers")]
-    [TestCase("""{"CAConfig":{"ForceRotate":1}}""", 501, "CAConfig")]
+    [TestCase("""{"CAConfig":{"ExternalCAs":[{"Protocol":"cfssl"}]}}""", 501, "CAConfig.ExternalCAs")]
     public async Task A_bad_setting_is_refused(string spec, int status, string message)
     {
         await host.AsManagerAsync();

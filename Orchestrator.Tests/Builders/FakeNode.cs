@@ -51,6 +51,16 @@ internal sealed class FakeNode : ILocalNode
         return Task.CompletedTask;
     }
 
+    public byte[]? UnlockedWith { get; private set; }
+
+    public Task UnlockAsync(byte[] key, CancellationToken ct)
+    {
+        UnlockedWith = key;
+        return Task.CompletedTask;
+    }
+
+    public Task ApplyUnlockKeyAsync(CancellationToken ct) => Task.CompletedTask;
+
     public ImmutableArray<TaskUse> Use { get; set; } = [];
 
     public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => Task.FromResult(Use);

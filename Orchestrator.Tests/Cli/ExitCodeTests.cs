@@ -108,7 +108,7 @@ public sealed class ExitCodeTests
             Assert.That(outcome.ExitCode, Is.Zero, path);
             Assert.That(outcome.Out.Split('\n')[2], Does.StartWith("Example"), path);
             // Docker's words for a command lead to its own help.
-            var own = path is "swarm ca" || !path.StartsWith("swarm ", StringComparison.Ordinal) ? path : path["swarm ".Length..];
+            var own = !path.StartsWith("swarm ", StringComparison.Ordinal) ? path : path["swarm ".Length..];
             Assert.That(outcome.Out, Does.Contain($"  swarmnet {own}").And.Contains("Usage:"), path);
         }
     }

@@ -30,6 +30,7 @@ public sealed partial class Agent : IDisposable
     private readonly Fence _fence;
     private readonly SessionLoop _sessions;
     private readonly CertificateRenewal _renewal;
+    private readonly TrustKeeper _trust;
     private readonly EngineNetworkKeeper _engineNetworks;
     private readonly GuestLoops _guests;
     private readonly VolumeAgent _volumes;
@@ -83,8 +84,9 @@ public sealed partial class Agent : IDisposable
             Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
             Streams = _streams,
         };
-        _sessions = new SessionLoop(context, session, runners);
-        _renewal = new CertificateRenewal(context, _roster, Renewed);
+        _trust = new TrustKeeper(context, _roster, Renewed, () => _renewal!.Look());
+        _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
+        _renewal = new CertificateRenewal(context, _roster, _trust);
         outbox.Ready = _sessions.Wake;
         context.Network.Changed = TakeNetworkNews;
     }
@@ -115,6 +117,7 @@ public sealed partial class Agent : IDisposable
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
             .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
+            _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
@@ -185,6 +188,7 @@ public sealed partial class Agent : IDisposable
     private void TakeSettings()
     {
         _file.Changed();
+        _trust.Take(_roster.Settings.Trust);
         _renewal.Look();
     }
 

@@ -63,6 +63,9 @@ public sealed record AgentOptions
     /// </summary>
     public Action NodeRemoved { get; init; } = static () => { };
 
+    /// <summary>Encrypts the agent's state file while autolock is on.</summary>
+    public DiskSeal Seal { get; init; } = DiskSeal.None;
+
     /// <summary>Stores a renewed identity; called before it is used.</summary>
     public Action<NodeIdentity> SaveIdentity { get; init; } = static _ => { };
 

@@ -31,7 +31,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
             return new AgentState();
         try
         {
-            return RecordSerializer.Deserialize<AgentState>(File.ReadAllBytes(_path));
+            return RecordSerializer.Deserialize<AgentState>(agent.Options.Seal.ReadFile(_path));
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
@@ -66,7 +66,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
     {
         try
         {
-            DurableFile.Replace(_path, RecordSerializer.Serialize(current()));
+            agent.Options.Seal.WriteFile(_path, RecordSerializer.Serialize(current()));
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

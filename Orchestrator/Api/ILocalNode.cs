@@ -32,6 +32,14 @@ public interface ILocalNode
     /// <exception cref="ApiException">it could not be done; nothing is left of the attempt</exception>
     Task JoinAsync(JoinCommand command, CancellationToken ct);
 
+    /// <summary>Starts a manager that autolock has locked.</summary>
+    /// <exception cref="ApiException">it is not locked, or the key is wrong</exception>
+    Task UnlockAsync(byte[] key, CancellationToken ct);
+
+    /// <summary>Returns when this manager's disk uses the unlock key of its current state, or none.</summary>
+    /// <exception cref="ApiException">the disk cannot be written</exception>
+    Task ApplyUnlockKeyAsync(CancellationToken ct);
+
     /// <summary>Stops the tasks here and forgets the cluster.</summary>
     Task LeaveAsync(bool force, CancellationToken ct);
 
@@ -64,6 +72,9 @@ public sealed record LocalNodeStatus
 
     /// <summary>Null while inactive.</summary>
     public ClusterId? ClusterId { get; init; }
+
+    /// <summary>This manager waits for the unlock key.</summary>
+    public bool IsLocked { get; init; }
 
     /// <summary>IP address of this node.</summary>
     public string Address { get; init; } = "";

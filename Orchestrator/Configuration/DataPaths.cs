@@ -16,6 +16,16 @@ internal sealed record DataPaths(string Root)
     /// <summary>For browsers, with its key; there when one was made.</summary>
     public string WebCertificate => Path.Combine(Root, "web-certificate.pem");
 
+    /// <summary>Exists while autolock is on.</summary>
+    public string Autolock => Path.Combine(Root, "autolock");
+
+    /// <summary>The files with keys or credentials, which autolock encrypts.</summary>
+    public ImmutableArray<string> SecretFiles =>
+    [
+        Path.Combine(Log, "keys"), Path.Combine(Root, "certificates", "node.key"), Path.Combine(Agent, "assignments"),
+        Path.Combine(Networks, "wireguard"), WebCertificate,
+    ];
+
     public static string Create(string path)
     {
         Directory.CreateDirectory(path, OwnerOnly);

@@ -38,6 +38,7 @@ internal static class NodeOpening
         Directory = options.Directory,
         Node = options.Node,
         IfNew = context.IfNew ?? Founder(options, context),
+        Seal = context.Seal,
         SegmentBytes = options.SegmentBytes,
         KeptEntries = options.KeptEntries,
         KeptBytes = options.KeptBytes,

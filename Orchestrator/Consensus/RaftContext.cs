@@ -3,6 +3,7 @@ using Orchestrator.Consensus.Core;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Consensus.Transport;
 using Orchestrator.Primitives;
+using Orchestrator.Security;
 
 namespace Orchestrator.Consensus;
 
@@ -17,6 +18,9 @@ internal sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimePr
     public ILogDisk Disk { get; init; } = new PosixDisk();
 
     public IdSource Ids { get; init; } = IdSource.Secure;
+
+    /// <inheritdoc cref="RaftStorageOptions.Seal"/>
+    public DiskSeal? Seal { get; init; }
 
     /// <summary>Who this member is when its directory was never used; null: the first of a new group.</summary>
     public NewMember? IfNew { get; init; }

@@ -72,7 +72,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         await ConfirmAsync(ct);
         var cluster = Cluster();
         var node = context.Store.Current.Node(peer.NodeId) ?? throw Removed(peer.NodeId);
-        using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
+        using var ca = CertificateAuthority.IssuerOf(cluster);
         var role = RoleOf(node.Id) ?? node.Spec.Role;
         var certificate = Issue(ca, peer with { Role = role }, request.CertificateRequest, cluster);
         LogRenewed(logger, peer.NodeId, role);
@@ -152,6 +152,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
 
     private static NodeRole RoleOf(string text, Cluster cluster, CertificateAuthority ca)
     {
+        if (cluster.Rotation is not null)
+            throw Refused(StatusCodes.Status409Conflict, CaRotations.NoJoins);
         if (!JoinToken.TryParse(text, out var token, out var problem))
             throw Malformed(problem);
         if (!token.IsFor(ca.Certificate))

@@ -1,4 +1,6 @@
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
@@ -25,12 +27,38 @@ public static partial class ClusterPort
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = HandshakeTimeout,
-            OnConnection = context => ValueTask.FromResult(TlsPolicy.ForServer(
-                identity.Current,
-                clock,
-                problem => LogRefused(logger, context.Connection.RemoteEndPoint?.ToString() ?? "?", problem.Message))),
+            OnConnection = context =>
+            {
+                var connection = context.Connection;
+                connection.Features.Set(new Handshake(identity.Replaced));
+                return ValueTask.FromResult(TlsPolicy.ForServer(
+                    identity.Current,
+                    clock,
+                    problem => LogRefused(logger, connection.RemoteEndPoint?.ToString() ?? "?", problem.Message)));
+            },
         });
+        listen.Use(next => connection => ServeWhileTrustedAsync(connection, next, identity));
     }
+
+    /// <summary>A connection must not outlive the CA that authenticated it.</summary>
+    private static async Task ServeWhileTrustedAsync(
+        ConnectionContext connection, ConnectionDelegate next, LiveIdentity identity)
+    {
+        var peer = connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
+        var replaced = connection.Features.GetRequiredFeature<Handshake>().IdentityReplaced;
+        var serving = next(connection);
+        while (peer is not null && await Task.WhenAny(serving, replaced) != serving)
+        {
+            replaced = identity.Replaced;
+            if (identity.Current.Trusts(peer))
+                continue;
+            connection.Abort();
+            break;
+        }
+        await serving;
+    }
+
+    private sealed record Handshake(Task IdentityReplaced);
 
     [LoggerMessage(LogLevel.Warning, "Refused a connection from {Address}: {Why}")]
     private static partial void LogRefused(ILogger logger, string address, string why);

@@ -24,10 +24,13 @@ public static class DispatchingEndpoints
     /// <param name="leading">the dispatcher of this leadership; null while this manager does not lead</param>
     /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
     public static void Map(
-        IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> leading, Func<string> leaderAddress)
+        IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> leading, Func<string> leaderAddress,
+        TimeProvider? time = null)
     {
         var gate = new LeaderGate(leading, leaderAddress);
         routes.MapGet(ClusterPaths.Ca, context => CaAsync(context, store)).Requires(Verb.Read, "ca-certificate");
+        routes.MapPost(ClusterPaths.CatchUp, context => CatchUpAsync(context, store, time ?? TimeProvider.System))
+            .Requires(Verb.Read, "ca-certificate");
         Post(ClusterPaths.Join, JoinAsync).Requires(Verb.Create, "node")
             .WithMetadata(new BodyCredential(context => AuthenticateJoinAsync(context, gate)));
         Post(ClusterPaths.Renew, RenewAsync).Requires(Verb.Create, "node-certificate");
@@ -47,11 +50,24 @@ public static class DispatchingEndpoints
 
     private static Task CaAsync(HttpContext context, StateStore store)
     {
-        var cluster = store.Current.Cluster ?? throw new RefusedException(
-            StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
+        var cluster = ClusterOf(store.Current);
+        if (cluster.Rotation is not null)
+            throw new RefusedException(StatusCodes.Status409Conflict, CaRotations.NoJoins);
         context.Response.ContentType = "application/x-pem-file";
         return context.Response.WriteAsync(cluster.CaCertificate, context.RequestAborted);
     }
+
+    /// <summary>Needs no leader: the caller may be a manager that the quorum is waiting for.</summary>
+    private static async Task CatchUpAsync(HttpContext context, StateStore store, TimeProvider time)
+    {
+        var ct = context.RequestAborted;
+        var request = await ReadAsync<CatchUpRequest>(context, MaxBodyBytes, ct);
+        var state = store.Current;
+        await WriteAsync(context, CaCatchUp.Respond(request, ClusterOf(state), state.Node, time.GetUtcNow()), ct);
+    }
+
+    private static Cluster ClusterOf(StateSnapshot state) => state.Cluster
+        ?? throw new RefusedException(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
 
     /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
     private static async ValueTask<Caller> AuthenticateJoinAsync(HttpContext context, LeaderGate gate)

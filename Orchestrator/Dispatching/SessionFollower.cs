@@ -8,6 +8,7 @@ namespace Orchestrator.Dispatching;
 internal sealed class SessionFollower(NodeSession session, SessionsContext context, string address)
 {
     private const int MaxDescriptionBytes = 256 * 1024;
+    private const int MaxTlsBytes = 2048;
 
     private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
 
@@ -32,6 +33,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     {
         if (!IsDescribed)
             _files = new SessionFiles(hello.Files);
+        if (hello.Tls is { } tls && RecordSerializer.Serialize(tls).Length > MaxTlsBytes)
+            throw new InvalidDataException($"the node's certificate fingerprints have more than {MaxTlsBytes} bytes");
         session.Hello = hello;
         Describe(hello.Description);
     }
@@ -106,8 +109,13 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             : context.Nodes.ChangeAsync(session.Node, Connected, ct));
         _written = (row, description, state.Level);
 
-        Node? Connected(Node node) => NodeChanges.Connected(
-            node, description, AddressOf(node), context.Outside.Now, context.State);
+        Node? Connected(Node node)
+        {
+            var next = NodeChanges.Connected(node, description, AddressOf(node), context.Outside.Now, context.State);
+            var tls = state.Level >= Formats.Teams ? session.Hello?.Tls : null;
+            var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
+            return isSame ? next : (next ?? node) with { Tls = tls };
+        }
     }
 
     /// <summary>A manager's own agent comes over the loopback; others reach it where they reach the manager.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Security;
 using Orchestrator.Store;
 
 namespace Orchestrator.Dispatching;
@@ -40,5 +41,6 @@ internal sealed record SessionsContext(
         Role = State.Node(node)?.Spec.Role,
         Incarnation = Outside.Incarnation,
         Term = Outside.Term,
+        Trust = CaRotations.SettingsOf(State.Cluster, State.Node(node), State.Nodes.Count),
     };
 }

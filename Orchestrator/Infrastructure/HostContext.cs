@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Primitives;
+using Orchestrator.Security;
 
 namespace Orchestrator.Infrastructure;
 
@@ -12,10 +13,14 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
 
     public IdSource Ids { get; } = IdSource.Secure;
 
+    public DiskSeal Seal { get; } = SealOf(new DataPaths(Options.DataDirectory));
+
     public DateTimeOffset Now => Time.GetUtcNow();
 
     /// <summary>
     /// Set once when something failed that the daemon cannot go on without; it ends then, and says so by its exit code.
     /// </summary>
     public TaskCompletionSource<Exception> Fatal { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private static DiskSeal SealOf(DataPaths paths) => new(paths.Autolock, paths.SecretFiles);
 }

@@ -28,6 +28,18 @@ public sealed record Cluster : IStoreObject
     /// <summary>The highest number that a network got.</summary>
     [Key(7)] public int LastNetwork { get; init; }
 
+    /// <summary>Null unless a CA rotation is in progress.</summary>
+    [Key(8)] public CaRotation? Rotation { get; init; }
+
+    /// <summary>The latest CA rotations, oldest first, including the one in progress.</summary>
+    [Key(9)] public ImmutableArray<CaSuccession> Successions { get; init; } = [];
+
+    /// <summary>A secret, in hex, that signs the tags of pushed images. Empty until the first CA rotation.</summary>
+    [Key(10)] public string TagKey { get; init; } = "";
+
+    /// <summary>A secret, <c>SWMKEY-1-…</c>; empty unless <see cref="ClusterSpec.AutoLock"/> is set.</summary>
+    [Key(11)] public string UnlockKey { get; init; } = "";
+
     public string Key => Id.Value;
 
     public string? UniqueName => DefaultName;
@@ -68,4 +80,10 @@ public sealed record ClusterSpec
 
     /// <summary>UDP port of the traffic between nodes.</summary>
     [Key(10)] public int DataPort { get; init; } = Defaults.DataPort;
+
+    /// <summary>Managers encrypt their keys with <see cref="Cluster.UnlockKey"/>.</summary>
+    [Key(11)] public bool AutoLock { get; init; }
+
+    /// <summary>Docker clients increment it to request a CA rotation.</summary>
+    [Key(12)] public ulong ForceRotate { get; init; }
 }

@@ -5,7 +5,8 @@ namespace Orchestrator.Model;
 /// <summary>
 /// The HTTP paths of the cluster's TLS port. Bodies are MessagePack; a refusal is a status code with a plain text
 /// message: 400 malformed, 403 wrong token or not allowed, 409, 429, 503. Every manager serves
-/// <see cref="Ca"/>, <see cref="Leader"/> and <see cref="Streams"/>; only the leader serves the others.
+/// <see cref="Ca"/>, <see cref="CatchUp"/>, <see cref="Leader"/> and <see cref="Streams"/>; only the leader serves the
+/// others.
 /// </summary>
 public static class ClusterPaths
 {
@@ -16,6 +17,9 @@ public static class ClusterPaths
 
     /// <summary>GET, no certificate: PEM of the cluster's root certificate.</summary>
     public const string Ca = "/swarmnet/v1/ca";
+
+    /// <summary>POST, no certificate: <see cref="CatchUpRequest"/> → <see cref="CatchUpResponse"/>.</summary>
+    public const string CatchUp = "/swarmnet/v1/ca/catch-up";
 
     /// <summary>POST, no certificate: <see cref="JoinRequest"/> → <see cref="JoinResponse"/>.</summary>
     public const string Join = "/swarmnet/v1/join";

@@ -9,6 +9,12 @@ namespace Orchestrator.Networking;
 /// <param name="DataAddress">IP address for the traffic between nodes; empty: the one that the managers see</param>
 public sealed record NodeNetworkSettings(string DataDirectory, string Binary, string DataAddress)
 {
+    /// <summary>Reads the file of the WireGuard key, which autolock encrypts.</summary>
+    public Func<string, byte[]> ReadSecret { get; init; } = File.ReadAllBytes;
+
+    public Action<string, byte[]> WriteSecret { get; init; } =
+        static (path, content) => DurableFile.Replace(path, content);
+
     /// <summary>The engine finds the driver <c>swarmnet</c> there; empty where no engine is.</summary>
     public string Plugin { get; init; } = "/run/docker/plugins/swarmnet.sock";
 

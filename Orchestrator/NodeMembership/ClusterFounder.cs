@@ -13,12 +13,16 @@ internal sealed class ClusterFounder : IDisposable
 {
     private readonly CertificateAuthority _ca;
 
-    private ClusterFounder(CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec)
+    private ClusterFounder(CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec, string unlockKey)
     {
         _ca = ca;
         Identity = identity;
         Spec = spec;
+        UnlockKey = unlockKey;
     }
+
+    /// <inheritdoc cref="Cluster.UnlockKey"/>
+    public string UnlockKey { get; }
 
     public NodeIdentity Identity { get; }
 
@@ -31,7 +35,8 @@ internal sealed class ClusterFounder : IDisposable
             new NodeId(context.Ids.Next()), NodeRole.Manager, new ClusterId(context.Ids.Next()));
         using var request = new KeyAndRequest();
         var certificate = ca.Issue(peer, request.RequestPem, context.Now, spec.CertificateLifetime);
-        return new ClusterFounder(ca, request.Complete(certificate, ca.CertificatePem), spec);
+        var unlockKey = spec.AutoLock ? UnlockKeys.Create(context.Ids) : "";
+        return new ClusterFounder(ca, request.Complete(certificate, ca.CertificatePem), spec, unlockKey);
     }
 
     /// <summary>The first transaction of the cluster's log.</summary>
@@ -46,6 +51,7 @@ internal sealed class ClusterFounder : IDisposable
             Spec = Spec,
             CaCertificate = _ca.CertificatePem,
             CaKey = _ca.KeyPem,
+            UnlockKey = UnlockKey,
             WorkerToken = JoinToken.Create(_ca.Certificate, context.Ids).Reveal(),
             ManagerToken = JoinToken.Create(_ca.Certificate, context.Ids).Reveal(),
         };

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
 using Orchestrator.Api.Nodes;
+using Orchestrator.Configuration;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
@@ -59,6 +60,33 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
             throw ApiException.Unavailable($"this node's tasks could not be stopped: {why}; the node stays in the "
                 + "cluster. Start the engine again, or use --force to leave the tasks running");
         }
+    }
+
+    /// <summary>For a locked manager, which has no agent: removes its tasks and networks through the runtime.</summary>
+    public async Task RemoveTasksAsync(StoredNode state, CancellationToken ct)
+    {
+        using var network = RunningNode.NetworkOf(state, context);
+        await using var runtime = RuntimeFactory.Create(
+            state.Runtime, new ClusterId(state.ClusterId), context, network);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        limit.CancelAfter(ForcedStopLimit);
+        try
+        {
+            await Task.WhenAll((await runtime.ListAsync(limit.Token)).Select(async task =>
+            {
+                await runtime.StopAsync(task.ContainerId, ForcedStopLimit / 2, limit.Token);
+                await runtime.RemoveAsync(task.ContainerId, limit.Token);
+            }));
+            await runtime.KeepNetworksAsync([], limit.Token);
+            if (HostMemory.Find(context.Options.DataDirectory) is var secrets && Directory.Exists(secrets))
+                Directory.Delete(secrets, recursive: true);
+        }
+        catch (Exception exception) when (exception is RuntimeException or OperationCanceledException or IOException
+            or UnauthorizedAccessException)
+        {
+            LogTasksLeft(logger, exception.Message);
+        }
+        await LeaveNetworksAsync(network.RemoveAsync);
     }
 
     /// <summary>What cannot be removed stays and is named: a node that leaves is none any more all the same.</summary>

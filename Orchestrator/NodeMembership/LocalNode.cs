@@ -45,12 +45,15 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly Channel<RunningNode> _removed = Channel.CreateBounded<RunningNode>(1);
     private volatile RunningNode? _membership;
 
+    /// <summary>The membership that waits for the unlock key.</summary>
+    private volatile StoredNode? _locked;
+
     public LocalNode(HostContext context)
     {
         _context = context;
         _paths = new DataPaths(context.Options.DataDirectory);
         _stateFile = new StoredNodeFile(_paths.Root);
-        _identities = new IdentityDirectory(_paths.Root);
+        _identities = new IdentityDirectory(_paths.Root, context.Seal);
         _logger = context.Logging.CreateLogger<LocalNode>();
         _departure = new Departure(context, _logger);
         _roles = new RoleLoop(context, _stateFile, () => _membership, _logger);
@@ -73,7 +76,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         ? _context.Options.DockerSocket
         : null;
 
-    public LocalNodeStatus Status => _membership?.Status ?? new LocalNodeStatus();
+    public LocalNodeStatus Status => _membership?.Status ?? (_locked is { } locked
+        ? new LocalNodeStatus
+        {
+            Role = LocalNodeRole.Manager, NodeId = new NodeId(locked.NodeId), IsLocked = true,
+            Error = NodeRefusals.Locked,
+        }
+        : new LocalNodeStatus());
 
     /// <summary>
     /// Takes up the membership of an earlier run, if there was one; else clears what an interrupted attempt left.
@@ -81,10 +90,24 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <exception cref="OptionException">the stored state cannot be used</exception>
     public async Task ResumeAsync()
     {
+        try
+        {
+            _context.Seal.Load();
+        }
+        catch (InvalidDataException exception)
+        {
+            throw new OptionException(exception.Message);
+        }
         if (_stateFile.Load() is not { } state)
         {
             Forget();
             await LeaveFormerNetworksAsync();
+            return;
+        }
+        if (_context.Seal.IsLocked)
+        {
+            _locked = state;
+            LogLocked(_logger);
             return;
         }
         var identity = new LiveIdentity(NodeSetup.Load(_identities, _paths.Root));
@@ -93,6 +116,33 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         (state, var manager) = await _roles.ResumeAsync(state, identity);
         Activate(state, identity, manager);
         LogResumed(_logger, state.NodeId, state.Manager ? "manager" : "worker");
+    }
+
+    public async Task UnlockAsync(byte[] key, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_locked is null)
+            throw ApiException.Conflict("swarm is not locked");
+        if (!_context.Seal.TryUnlock(key))
+            throw new ApiException(401, "swarm could not be unlocked: invalid key provided");
+        await ResumeOrEndAsync();
+        _locked = null;
+    }
+
+    public async Task ApplyUnlockKeyAsync(CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_membership?.Manager?.Role.Store is not { Current.Cluster: not null } store)
+            return;
+        try
+        {
+            _context.Seal.Follow(() => store.Current.Cluster!.UnlockKey);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw ApiException.Unavailable("the cluster was updated, but this manager cannot store the change yet and "
+                + $"keeps retrying: {exception.Message}. Get the current key now: swarmnet unlock-key");
+        }
     }
 
     public async Task<string> InitAsync(InitCommand command, CancellationToken aborted)
@@ -109,6 +159,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var id = await AllOrNothingAsync(async undo =>
         {
             using var founder = ClusterFounder.Create(command.Spec, _context);
+            _context.Seal.Follow(() => founder.UnlockKey);
             var first = new FirstManager(founder.Identity, addresses, runtime) { DataAddress = dataAddress };
             var state = await StartFirstAsync(
                 first, address => founder.FirstTransaction(command, address, runtime, _context), undo, ct);
@@ -165,6 +216,15 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var turn = await EnterAsync(aborted);
         var ct = _ending.Token;
+        if (_locked is { } locked)
+        {
+            await _departure.RemoveTasksAsync(locked, ct);
+            _stateFile.Remove();
+            Forget();
+            _locked = null;
+            LogLeft(_logger, locked.ClusterId);
+            return;
+        }
         if (_membership is not { } current)
             throw ApiException.Unavailable("This node is not part of a swarm");
         if (current.Manager is { Role.IsAlone: false } manager)
@@ -187,6 +247,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var restore = await ClusterRestore.ReadAsync(command, backup, _context, ct);
         var id = await AllOrNothingAsync(async undo =>
         {
+            _context.Seal.Follow(() => restore.UnlockKey);
             restore.MakeLog(_paths.Log, addresses.Advertise, _context);
             var first = new FirstManager(restore.Identity, addresses, runtime);
             var state = await StartFirstAsync(
@@ -203,7 +264,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
 
-    public Task<HostFacts> ExamineAsync(CancellationToken ct) => _facts.ReadAsync(_membership, ct);
+    public async Task<HostFacts> ExamineAsync(CancellationToken ct) =>
+        await _facts.ReadAsync(_membership, ct) with { Node = Status };
 
     /// <summary>Stops this manager, changes its log and starts it again. Once begun it comes to its end.</summary>
     private async Task<string> ForceNewClusterAsync(InitCommand command)
@@ -377,6 +439,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         _identities.Delete();
         _paths.ForgetMembership();
+        _context.Seal.Remove();
     }
 
     /// <summary>
@@ -432,6 +495,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     [LoggerMessage(LogLevel.Information, "this host is node {Node}, a {Role}")]
     private static partial void LogResumed(ILogger logger, string node, string role);
+
+    [LoggerMessage(LogLevel.Warning,
+        "this manager is locked, and stays out of the cluster until it is unlocked: run swarmnet unlock")]
+    private static partial void LogLocked(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "cannot remove this node's local cluster data yet: {Reason}")]
     private static partial void LogTraces(ILogger logger, string reason);

@@ -28,13 +28,10 @@ internal static partial class ManagerCertificate
         var store = new StateStore();
         StoredState.Read(
             context.Options.RaftOf(log, old.NodeId, node.AdvertiseAddress),
-            new RaftContext(store, logger, context.Time) { Ids = context.Ids });
+            new RaftContext(store, logger, context.Time) { Ids = context.Ids, Seal = context.Seal });
         if (store.Current.Cluster is not { } cluster)
             return false;
-        using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
-        using var key = new KeyAndRequest();
-        var certificate = ca.Issue(old.Peer, key.RequestPem, context.Now, cluster.Spec.CertificateLifetime);
-        identity.Replace(key.Complete(certificate, old.CaPem));
+        identity.Replace(CaRotations.SelfIssue(cluster, old.Peer, context.Now));
         LogRenewed(logger, old.Validity.NotAfter, identity.Current.Validity.NotAfter);
         return true;
     }

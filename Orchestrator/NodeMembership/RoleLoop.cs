@@ -51,6 +51,12 @@ internal sealed partial class RoleLoop(
                     await StopManagingAsync(node);
                     break;
             }
+            // A worker never locks. The log goes first, because its key would become readable.
+            if (!node.State.Manager && !context.Seal.IsAt(""))
+            {
+                _duty.Forget();
+                context.Seal.Remove();
+            }
             return true;
         }
         catch (Exception e) when (e is GroupException or PeerException or IOException or LogException

@@ -29,6 +29,9 @@ internal sealed class ClusterRestore
     /// <summary>Of a new node: the certificates of the lost managers stay theirs.</summary>
     public NodeIdentity Identity { get; }
 
+    /// <inheritdoc cref="Cluster.UnlockKey"/>
+    public string UnlockKey => _state.Cluster!.UnlockKey;
+
     /// <summary>Reads and checks the whole backup; makes nothing.</summary>
     /// <exception cref="ApiException">it cannot be used</exception>
     public static async Task<ClusterRestore> ReadAsync(
@@ -69,7 +72,7 @@ internal sealed class ClusterRestore
             Node = Identity.NodeId.Value,
             Address = advertise.Port == 0 ? "" : advertise.ToString(),
         };
-        var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time);
+        var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Seal = context.Seal };
         NewGroup.OfState(options, raft, _image.Index, RecordSerializer.Serialize(_image.State));
     }
 
@@ -91,10 +94,7 @@ internal sealed class ClusterRestore
 
     private static NodeIdentity IdentityFor(Cluster cluster, HostContext context)
     {
-        using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
-        using var key = new KeyAndRequest();
         var peer = new PeerIdentity(new NodeId(context.Ids.Next()), NodeRole.Manager, cluster.Id);
-        var certificate = ca.Issue(peer, key.RequestPem, context.Now, cluster.Spec.CertificateLifetime);
-        return key.Complete(certificate, cluster.CaCertificate);
+        return CaRotations.SelfIssue(cluster, peer, context.Now);
     }
 }

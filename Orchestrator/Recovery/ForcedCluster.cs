@@ -27,7 +27,7 @@ internal static partial class ForcedCluster
             Node = state.NodeId,
             Address = state.AdvertiseAddress,
         };
-        NewGroup.OfMember(options, new RaftContext(store, logger, context.Time),
+        NewGroup.OfMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
             () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
         // The agent must not go to managers of before, who may have taken this node out: it asks who lives here.
         DurableFile.Remove(Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, AgentStateFile.Name));

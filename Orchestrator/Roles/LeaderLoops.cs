@@ -64,6 +64,8 @@ internal sealed class LeaderLoops
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", Keeper().RunAsync);
         loops.Start("level", Levels().RunAsync);
+        loops.Start("ca", new CaRotationLoop(
+            _store, _proposer, _context.Time, _context.Logging.CreateLogger<CaRotationLoop>()).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);

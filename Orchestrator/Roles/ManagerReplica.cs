@@ -53,6 +53,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             new RaftContext(store, context.Logging.CreateLogger<RaftNode>(), context.Time)
             {
                 Transport = _transport, Ids = context.Ids, IfNew = options.IfNew, Format = Transaction.CurrentFormat,
+                Seal = context.Seal,
             });
         Proposer = new LevelGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
@@ -117,6 +118,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("leadership", ct => role.LeadAsync(streams, ct));
         role._leading.Start("entry", role.KeepEnteredAsync);
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.CreateLogger<KeyRotation>()).RunAsync);
+        role._leading.Start("cluster keys", new KeyFollower(
+            store, role.Node, context.Seal, context.Logging.CreateLogger<KeyFollower>()).RunAsync);
         return role;
     }
 

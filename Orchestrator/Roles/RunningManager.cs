@@ -68,7 +68,7 @@ internal sealed class RunningManager : IAsyncDisposable
     {
         var logger = context.Logging.CreateLogger<RunningManager>();
         DispatchingEndpoints.Map(
-            routes, store, () => side()?._role?.Dispatcher, () => side()?._role?.LeaderAddress ?? "");
+            routes, store, () => side()?._role?.Dispatcher, () => side()?._role?.LeaderAddress ?? "", context.Time);
         LeaderEndpoint.Map(
             routes, (term, ct) => side()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
         StreamEndpoint.Map(routes, () => side()?._streams);

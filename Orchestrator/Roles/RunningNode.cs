@@ -90,6 +90,7 @@ internal sealed class RunningNode : IAsyncDisposable
             HeardManagers = [.. node.Manager?.Role.Others ?? [], .. node.State.Managers],
             GuestSocket = Path.Combine(new DataPaths(context.Options.DataDirectory).Networks, HelperOptions.GuestFile),
             NodeRemoved = events.Removed,
+            Seal = context.Seal,
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
         };
@@ -109,7 +110,10 @@ internal sealed class RunningNode : IAsyncDisposable
     public static NodeNetwork NetworkOf(StoredNode state, HostContext context)
     {
         var settings = new NodeNetworkSettings(
-            context.Options.DataDirectory, Environment.ProcessPath!, state.DataAddress);
+            context.Options.DataDirectory, Environment.ProcessPath!, state.DataAddress)
+        {
+            ReadSecret = context.Seal.ReadFile, WriteSecret = context.Seal.WriteFile,
+        };
         return new NodeNetwork(
             state.Runtime == RuntimeFactory.Process
                 ? settings with { Plugin = "" }

@@ -1,5 +1,7 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 
@@ -66,6 +68,12 @@ public sealed class CertificateAuthority : IDisposable
         }
     }
 
+    /// <summary>The CA that issues certificates now: the new one in the second phase of a rotation.</summary>
+    /// <exception cref="InvalidDataException">the stored certificate or key is malformed</exception>
+    public static CertificateAuthority IssuerOf(Cluster cluster) => cluster.Rotation is { IsIssuing: true } next
+        ? FromPem(next.CaCertificate, next.CaKey)
+        : FromPem(cluster.CaCertificate, cluster.CaKey);
+
     /// <summary>Reads a root certificate from PEM.</summary>
     /// <exception cref="InvalidDataException">it is not exactly one self-signed CA certificate</exception>
     public static X509Certificate2 ReadCertificate(string pem)
@@ -84,11 +92,13 @@ public sealed class CertificateAuthority : IDisposable
     /// <returns>PEM</returns>
     /// <exception cref="InvalidDataException">the request is malformed or its key is of another kind</exception>
     /// <exception cref="PeerException">this host's clock is outside of the CA's validity</exception>
-    public string Issue(PeerIdentity node, string requestPem, DateTimeOffset now, TimeSpan lifetime)
+    public string Issue(PeerIdentity node, string requestPem, DateTimeOffset now, TimeSpan lifetime) =>
+        Issue(node, PemText.ReadRequestKey(requestPem), now, lifetime);
+
+    internal string Issue(PeerIdentity node, PublicKey key, DateTimeOffset now, TimeSpan lifetime)
     {
         Invariant.Require(lifetime >= MinLifetime, "a certificate lives an hour at least");
-        var request = new CertificateRequest(
-            CertificateNames.SubjectOf(node), PemText.ReadRequestKey(requestPem), HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(CertificateNames.SubjectOf(node), key, HashAlgorithmName.SHA256);
         foreach (var extension in ExtensionsOf(node, request.PublicKey))
             request.CertificateExtensions.Add(extension);
         var validity = Validity.Of(Certificate);
@@ -107,6 +117,22 @@ public sealed class CertificateAuthority : IDisposable
             to > validity.NotAfter ? validity.NotAfter : to,
             NewSerial());
         return certificate.ExportCertificatePem();
+    }
+
+    /// <summary>Signs the certificate of the CA that replaces this one.</summary>
+    internal CaSuccession Endorse(string successorPem) => new()
+    {
+        CaCertificate = successorPem,
+        Signature = Convert.ToBase64String(_key.SignData(SuccessionText(successorPem), HashAlgorithmName.SHA256)),
+    };
+
+    internal static bool HasEndorsed(string caPem, CaSuccession succession)
+    {
+        using var ca = ReadCertificate(caPem);
+        using var key = ca.GetECDsaPublicKey();
+        return key is not null && Base64.IsValid(succession.Signature) && key.VerifyData(
+            SuccessionText(succession.CaCertificate), Convert.FromBase64String(succession.Signature),
+            HashAlgorithmName.SHA256);
     }
 
     public void Dispose()
@@ -130,6 +156,8 @@ public sealed class CertificateAuthority : IDisposable
             names.AddDnsName(CertificateNames.CaName);
         yield return names.Build();
     }
+
+    private static byte[] SuccessionText(string pem) => Encoding.UTF8.GetBytes($"swarmnet CA succession\n{pem}");
 
     private static byte[] NewSerial()
     {

@@ -3,7 +3,7 @@ using Orchestrator.Model;
 
 namespace Orchestrator.Security;
 
-/// <summary>Decides whether a certificate shown by a peer is good, given the one CA that counts and the time.</summary>
+/// <summary>Decides whether a certificate shown by a peer is good, given the trusted CA and the time.</summary>
 internal static class CertificateCheck
 {
     public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
@@ -47,6 +47,10 @@ internal static class CertificateCheck
             : new PeerException(PeerProblem.WrongCluster,
                 $"the certificate belongs to another cluster, {peer.ClusterId}");
     }
+
+    /// <summary>The trusted CA to check a certificate against: its issuer, or else any, which rejects it.</summary>
+    public static X509Certificate2 IssuerAmong(X509Certificate2 shown, ImmutableArray<X509Certificate2> roots) =>
+        roots.Skip(1).FirstOrDefault(root => IsSignedBy(shown, root, ClientAuthentication)) ?? roots[0];
 
     /// <summary>Trusts the one given root only: no system roots, no downloads, no revocation lists.</summary>
     public static X509ChainPolicy PolicyFor(X509Certificate2 ca)

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Model;
 
@@ -30,8 +31,8 @@ public static class ClusterCa
         throw new PeerException(
             PeerProblem.WrongCluster,
             $"the cluster at {manager.Authority} is not the one this token was created for (the digest of its CA "
-            + "differs): check the address, and get the token again from a manager of that cluster; the token "
-            + "was not sent");
+            + "differs), or its CA was rotated: check the address, and get the token again from a manager of that "
+            + "cluster; the token was not sent");
     }
 
     private static async Task<string> GetAsync(HttpClient client, CancellationToken ct)
@@ -39,6 +40,10 @@ public static class ClusterCa
         try
         {
             return await client.GetStringAsync(new Uri(ClusterPaths.Ca, UriKind.Relative), ct);
+        }
+        catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Conflict)
+        {
+            throw new PeerException(PeerProblem.Unreachable, CaRotations.NoJoins, e);
         }
         catch (HttpRequestException e)
         {

@@ -8,7 +8,8 @@ namespace Orchestrator.Security;
 /// renaming whole directories, so that a crash at any moment leaves the old identity or the new one.
 /// </summary>
 /// <param name="dataDirectory">the daemon's own directory; exists already</param>
-public sealed class IdentityDirectory(string dataDirectory)
+/// <param name="seal">encrypts the key while autolock is on</param>
+public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = null)
 {
     private const string CertificateFile = "node.crt";
     private const string KeyFile = "node.key";
@@ -16,6 +17,7 @@ public sealed class IdentityDirectory(string dataDirectory)
     private const UnixFileMode OwnerOnly =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
+    private readonly DiskSeal _seal = seal ?? DiskSeal.None;
     private readonly string _current = Path.Combine(dataDirectory, "certificates");
     private readonly string _next = Path.Combine(dataDirectory, "certificates.new");
     private readonly string _previous = Path.Combine(dataDirectory, "certificates.old");
@@ -40,13 +42,16 @@ public sealed class IdentityDirectory(string dataDirectory)
     }
 
     /// <summary>Stores the identity in place of the one before it. Durable when it returns.</summary>
-    public void Save(NodeIdentity identity)
+    public void Save(NodeIdentity identity) =>
+        _seal.Write(Encoding.ASCII.GetBytes(identity.KeyPem), key => Save(identity, key));
+
+    private void Save(NodeIdentity identity, byte[] storedKey)
     {
         FinishInterruptedSave();
         Directory.CreateDirectory(_next, OwnerOnly);
         Write(CertificateFile, identity.CertificatePem);
-        Write(KeyFile, identity.KeyPem);
-        Write(CaFile, identity.CaPem);
+        DurableFile.Replace(Path.Combine(_next, KeyFile), storedKey);
+        Write(CaFile, string.Join('\n', identity.RootPems));
         if (Directory.Exists(_current))
             Directory.Move(_current, _previous);
         Directory.Move(_next, _current);
@@ -84,7 +89,7 @@ public sealed class IdentityDirectory(string dataDirectory)
             throw new InvalidDataException($"{name} is missing");
         if (new FileInfo(path).Length > PemText.MaxLength)
             throw new InvalidDataException($"{name} is longer than {PemText.MaxLength} bytes");
-        return File.ReadAllText(path);
+        return name == KeyFile ? _seal.ReadText(path) : File.ReadAllText(path);
     }
 
     private void Write(string name, string text) =>

@@ -5,14 +5,14 @@ using Orchestrator.Model;
 
 namespace Orchestrator.Security;
 
-/// <summary>What makes a host a node: its certificate with the key, and the CA it trusts. Immutable.</summary>
+/// <summary>What makes a host a node: its certificate with the key, and the CAs it trusts. Immutable.</summary>
 public sealed class NodeIdentity : IDisposable
 {
-    private NodeIdentity(PeerIdentity peer, X509Certificate2 certificate, X509Certificate2 ca)
+    private NodeIdentity(PeerIdentity peer, X509Certificate2 certificate, ImmutableArray<X509Certificate2> roots)
     {
         Peer = peer;
         Certificate = certificate;
-        CaCertificate = ca;
+        Roots = roots;
         Validity = Validity.Of(certificate);
         // Offline: nothing is ever fetched to complete a chain.
         TlsContext = SslStreamCertificateContext.Create(certificate, null, offline: true);
@@ -31,11 +31,25 @@ public sealed class NodeIdentity : IDisposable
     /// <summary>The node's certificate, with its private key.</summary>
     public X509Certificate2 Certificate { get; }
 
-    public X509Certificate2 CaCertificate { get; }
+    /// <summary>The issuer of <see cref="Certificate"/>.</summary>
+    public X509Certificate2 CaCertificate => Roots[0];
+
+    /// <summary>The trusted CAs, the issuer first. There are two during a CA rotation.</summary>
+    public ImmutableArray<X509Certificate2> Roots { get; }
 
     public string CertificatePem => Certificate.ExportCertificatePem();
 
     public string CaPem => CaCertificate.ExportCertificatePem();
+
+    /// <summary>PEM of each of <see cref="Roots"/>.</summary>
+    public ImmutableArray<string> RootPems => [.. Roots.Select(root => root.ExportCertificatePem())];
+
+    public NodeTls Tls => field ??= new NodeTls
+    {
+        Certificate = PemText.Fingerprint(CertificatePem),
+        Issuer = PemText.Fingerprint(CaPem),
+        Roots = [.. RootPems.Select(PemText.Fingerprint)],
+    };
 
     internal SslStreamCertificateContext TlsContext { get; }
 
@@ -50,6 +64,7 @@ public sealed class NodeIdentity : IDisposable
     }
 
     /// <summary>Puts an identity together from its parts, which must fit each other. The time is not checked.</summary>
+    /// <param name="caPem">one or more concatenated CA certificates, one of which is the issuer</param>
     /// <exception cref="InvalidDataException">a part is malformed, or does not fit the others</exception>
     public static NodeIdentity FromPem(string certificatePem, string keyPem, string caPem)
     {
@@ -57,21 +72,34 @@ public sealed class NodeIdentity : IDisposable
         return Of(certificatePem, key, caPem);
     }
 
+    /// <summary>An identity with the same key.</summary>
+    /// <exception cref="InvalidDataException">a part is malformed, or does not fit the others</exception>
+    public NodeIdentity With(string certificatePem, IEnumerable<string> roots) =>
+        FromPem(certificatePem, KeyPem, string.Join('\n', roots.Distinct(StringComparer.Ordinal)));
+
+    /// <summary>Whether a trusted CA has issued that node certificate.</summary>
+    public bool Trusts(X509Certificate2 peer) => CertificateCheck.OfNode(
+        peer, CertificateCheck.IssuerAmong(peer, Roots), ClusterId, CertificateCheck.ClientAuthentication) is null;
+
     internal static NodeIdentity Of(string certificatePem, ECDsa key, string caPem)
     {
         using var shown = PemText.ReadCertificate(certificatePem, "the node's certificate");
-        var ca = CertificateAuthority.ReadCertificate(caPem);
+        var roots = new List<X509Certificate2>();
         try
         {
+            roots.AddRange(PemText.Blocks(caPem).Select(CertificateAuthority.ReadCertificate));
+            var ca = CertificateCheck.IssuerAmong(shown, [.. roots]);
             if (CertificateCheck.OfNode(shown, ca, null, CertificateCheck.ClientAuthentication) is { } problem)
                 throw new InvalidDataException($"the node's certificate is not valid: {problem.Message}", problem);
             if (!PemText.Belong(shown, key))
                 throw new InvalidDataException("the node's key does not belong to the node's certificate");
-            return new NodeIdentity(PeerIdentity.Of(shown)!, shown.CopyWithPrivateKey(key), ca);
+            return new NodeIdentity(
+                PeerIdentity.Of(shown)!, shown.CopyWithPrivateKey(key),
+                [ca, .. roots.Where(root => !ReferenceEquals(root, ca))]);
         }
         catch (InvalidDataException)
         {
-            ca.Dispose();
+            roots.ForEach(root => root.Dispose());
             throw;
         }
     }
@@ -79,6 +107,7 @@ public sealed class NodeIdentity : IDisposable
     public void Dispose()
     {
         Certificate.Dispose();
-        CaCertificate.Dispose();
+        foreach (var root in Roots)
+            root.Dispose();
     }
 }

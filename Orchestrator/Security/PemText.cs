@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 
 namespace Orchestrator.Security;
 
@@ -41,6 +42,19 @@ internal static class PemText
         if (key?.ExportParameters(false).Curve.Oid.Value != P256)
             throw new InvalidDataException($"{what} has a key that is not ECDSA on P-256");
         return request.PublicKey;
+    }
+
+    /// <summary>Identifies a certificate by the PEM text that <c>ExportCertificatePem</c> returns.</summary>
+    public static string Fingerprint(string pem) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(pem)));
+
+    /// <summary>Splits concatenated PEM blocks. Text without any block is returned whole, to fail when read.</summary>
+    public static ImmutableArray<string> Blocks(string pem)
+    {
+        var blocks = ImmutableArray.CreateBuilder<string>();
+        for (var rest = pem; PemEncoding.TryFind(rest, out var found); rest = rest[found.Location.End..])
+            blocks.Add(rest[found.Location]);
+        return blocks.Count == 0 ? [pem] : blocks.ToImmutable();
     }
 
     /// <summary>Whether the certificate was made for this key.</summary>

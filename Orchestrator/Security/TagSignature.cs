@@ -17,11 +17,23 @@ internal static class TagSignature
     public static string Sign(Cluster? cluster, string reference, long taggedAt)
     {
         var message = string.Create(CultureInfo.InvariantCulture, $"pushed image tag\n{reference}\n{taggedAt}");
-        var mac = HMACSHA256.HashData(Encoding.UTF8.GetBytes(cluster?.CaKey ?? ""), Encoding.UTF8.GetBytes(message));
+        var mac = HMACSHA256.HashData(KeyOf(cluster), Encoding.UTF8.GetBytes(message));
         return Convert.ToHexStringLower(mac, 0, Bytes);
     }
 
     public static bool IsValid(Cluster? cluster, PushedImage image) => CryptographicOperations.FixedTimeEquals(
         Encoding.UTF8.GetBytes(Sign(cluster, image.Reference, image.TaggedAt)),
         Encoding.UTF8.GetBytes(image.Signature));
+
+    /// <summary>
+    /// The value of <see cref="Cluster.TagKey"/> that keeps the signatures valid without the CA key. HMAC replaces a
+    /// key of more than 64 bytes with its hash (RFC 2104), so both give the same signatures.
+    /// </summary>
+    public static string LastingKey(Cluster cluster) => cluster.TagKey.Length > 0
+        ? cluster.TagKey
+        : Convert.ToHexStringLower(SHA256.HashData(KeyOf(cluster)));
+
+    private static byte[] KeyOf(Cluster? cluster) => cluster is { TagKey.Length: > 0 }
+        ? Convert.FromHexString(cluster.TagKey)
+        : Encoding.UTF8.GetBytes(cluster?.CaKey ?? "");
 }

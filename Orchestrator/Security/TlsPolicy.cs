@@ -6,7 +6,7 @@ using Orchestrator.Model;
 namespace Orchestrator.Security;
 
 /// <summary>
-/// The only way hosts talk to each other: TLS 1.3, both sides with a certificate of exactly the cluster's CA, HTTP/2.
+/// The only way hosts talk to each other: TLS 1.3, both sides with a certificate of the cluster's CA, HTTP/2.
 /// The options are made for each connection, so a renewed certificate counts from the next connection on.
 /// </summary>
 public static class TlsPolicy
@@ -35,7 +35,8 @@ public static class TlsPolicy
             null => true,
             X509Certificate2 certificate => Passes(
                 CertificateCheck.OfClient(
-                    certificate, identity.CaCertificate, identity.ClusterId, clock.GetUtcNow()),
+                    certificate, CertificateCheck.IssuerAmong(certificate, identity.Roots), identity.ClusterId,
+                    clock.GetUtcNow()),
                 refused),
             _ => false,
         };
@@ -47,7 +48,7 @@ public static class TlsPolicy
     public static SslClientAuthenticationOptions ForClient(
         NodeIdentity identity, TimeProvider clock, Action<PeerException> refused)
     {
-        var options = ForClient(Checked(identity.CaCertificate, identity.ClusterId, clock, refused));
+        var options = ForClient(Checked(identity.Roots, identity.ClusterId, clock, refused));
         options.ClientCertificateContext = identity.TlsContext;
         options.CertificateChainPolicy = CertificateCheck.PolicyFor(identity.CaCertificate);
         return options;
@@ -57,12 +58,12 @@ public static class TlsPolicy
     public static SslClientAuthenticationOptions ForJoining(
         X509Certificate2 ca, TimeProvider clock, Action<PeerException> refused)
     {
-        var options = ForClient(Checked(ca, null, clock, refused));
+        var options = ForClient(Checked([ca], null, clock, refused));
         options.CertificateChainPolicy = CertificateCheck.PolicyFor(ca);
         return options;
     }
 
-    /// <summary>Trusts anyone: only for reading the CA certificate that is then compared with a token.</summary>
+    /// <summary>Trusts anyone: only for public data that the caller verifies itself.</summary>
     internal static SslClientAuthenticationOptions Unverified()
     {
         var options = ForClient((_, shown, _, _) => shown is not null);
@@ -87,9 +88,12 @@ public static class TlsPolicy
     };
 
     private static RemoteCertificateValidationCallback Checked(
-        X509Certificate2 ca, ClusterId? cluster, TimeProvider clock, Action<PeerException> refused) =>
-        (_, shown, _, _) => shown is X509Certificate2 certificate
-            && Passes(CertificateCheck.OfManager(certificate, ca, cluster, clock.GetUtcNow()), refused);
+        ImmutableArray<X509Certificate2> roots, ClusterId? cluster, TimeProvider clock,
+        Action<PeerException> refused) =>
+        (_, shown, _, _) => shown is X509Certificate2 certificate && Passes(
+            CertificateCheck.OfManager(
+                certificate, CertificateCheck.IssuerAmong(certificate, roots), cluster, clock.GetUtcNow()),
+            refused);
 
     private static bool Passes(PeerException? problem, Action<PeerException> refused)
     {

@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
-using Orchestrator.Primitives;
 
 namespace Orchestrator.Security;
 
@@ -23,6 +22,8 @@ public sealed partial class WebCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
+    private DiskSeal _seal = DiskSeal.None;
+    private bool _isTemporary;
     private X509Certificate2? _leaf;
     private SslServerAuthenticationOptions _options = new();
     private (DateTime, DateTime) _readAt;
@@ -44,8 +45,10 @@ public sealed partial class WebCertificate : IDisposable
     /// One that no program knows: its user has to compare <see cref="Fingerprint"/>. Made when first needed.
     /// </summary>
     /// <param name="path">where it is kept, so that it needs to be accepted once</param>
-    public static WebCertificate OfOurOwn(string path, string hostname, TimeProvider time, ILogger logger) =>
-        new(path, path, hostname, time, logger);
+    /// <param name="seal">encrypts the file; while it is locked, a temporary certificate is served</param>
+    public static WebCertificate OfOurOwn(
+        string path, string hostname, TimeProvider time, ILogger logger, DiskSeal? seal = null) =>
+        new(path, path, hostname, time, logger) { _seal = seal ?? DiskSeal.None };
 
     /// <summary>SHA-256, as browsers show it.</summary>
     public string Fingerprint
@@ -62,9 +65,11 @@ public sealed partial class WebCertificate : IDisposable
     {
         lock (_gate)
         {
+            if (_isTemporary && !_seal.IsLocked)
+                (_leaf, _isTemporary) = (null, false);
             if (_ownName is not null && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < Reserve))
                 MakeOwn();
-            else if (ChangedAt() != _readAt)
+            else if (!_isTemporary && ChangedAt() != _readAt)
                 ReadAgain();
             return _options;
         }
@@ -94,14 +99,9 @@ public sealed partial class WebCertificate : IDisposable
         var changed = ChangedAt();
         try
         {
-            var leaf = X509Certificate2.CreateFromPemFile(_certificatePath, _keyPath);
-            var chain = new X509Certificate2Collection();
-            chain.ImportFromPemFile(_certificatePath);
-            _options = new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = SslStreamCertificateContext.Create(leaf, chain, offline: true),
-            };
-            (_leaf, _readAt) = (leaf, changed);
+            Func<string, string> read = _ownName is null ? File.ReadAllText : _seal.ReadText;
+            Use(read(_certificatePath), read(_keyPath));
+            _readAt = changed;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or IOException
             or UnauthorizedAccessException)
@@ -112,9 +112,22 @@ public sealed partial class WebCertificate : IDisposable
         }
     }
 
+    private void Use(string certificatePem, string keyPem)
+    {
+        var leaf = X509Certificate2.CreateFromPem(certificatePem, keyPem);
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPem(certificatePem);
+        _options = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = SslStreamCertificateContext.Create(leaf, chain, offline: true),
+        };
+        _leaf = leaf;
+    }
+
     private void MakeOwn()
     {
-        if (_leaf is null && File.Exists(_certificatePath))
+        _isTemporary = _seal.IsLocked;
+        if (_leaf is null && !_isTemporary && File.Exists(_certificatePath))
         {
             ReadAgain();
             if (_leaf is not null && _leaf.NotAfter - _time.GetUtcNow().UtcDateTime >= Reserve)
@@ -130,7 +143,12 @@ public sealed partial class WebCertificate : IDisposable
         var now = _time.GetUtcNow();
         using var made = request.CreateSelfSigned(now - CertificateAuthority.Backdating, now + Lifetime);
         var pem = $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
-        DurableFile.Replace(_certificatePath, System.Text.Encoding.ASCII.GetBytes(pem));
+        if (_isTemporary)
+        {
+            Use(pem, pem);
+            return;
+        }
+        _seal.WriteFile(_certificatePath, System.Text.Encoding.ASCII.GetBytes(pem));
         Read();
     }
 

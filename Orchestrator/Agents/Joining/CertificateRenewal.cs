@@ -7,10 +7,9 @@ using Orchestrator.Security;
 namespace Orchestrator.Agents.Joining;
 
 /// <summary>
-/// Renews the node's certificate long before it ends, and as soon as the managers want the node in another role.
+/// Renews the node's certificate long before it expires, and as soon as the leader names another role or CA.
 /// </summary>
-/// <param name="renewed">the node has another certificate</param>
-internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, Action renewed)
+internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustKeeper trust)
 {
     /// <summary>A timer holds some weeks only, and clocks are set.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromHours(1);
@@ -36,7 +35,7 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
         {
             var due = agent.Identity.Current.Validity.RenewAt(agent.Chance.Next());
             due = due > earliest ? due : earliest;
-            while (!IsDue(due) && HasRightRole(agent.Identity.Current))
+            while (!IsDue(due) && IsAsWanted(agent.Identity.Current))
                 await _settings.WaitAsync(due - agent.Now < LongestWait ? due - agent.Now : LongestWait, ct);
             for (var failures = 1; !await TryAsync(due, ct); failures++)
             {
@@ -49,28 +48,29 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
 
     private bool IsDue(DateTimeOffset due) => due <= agent.Now;
 
-    private bool HasRightRole(NodeIdentity identity) => (roster.Settings.Role ?? identity.Role) == identity.Role;
+    private bool IsAsWanted(NodeIdentity identity) =>
+        (roster.Settings.Role ?? identity.Role) == identity.Role && trust.AcceptsIssuerOf(identity);
 
     /// <returns>true when there is nothing to do any more</returns>
     private async Task<bool> TryAsync(DateTimeOffset due, CancellationToken ct)
     {
-        if (!IsDue(due) && HasRightRole(agent.Identity.Current))
+        if (!IsDue(due) && IsAsWanted(agent.Identity.Current))
             return true;
         if (roster.Current is not { } manager)
             return false;
         try
         {
+            var current = agent.Identity.Current;
             var next = await _client.RenewAsync(manager, agent.Identity, ct);
-            if (!IsDue(due) && next.Role == agent.Identity.Current.Role)
+            if (!IsDue(due) && next.Role == current.Role && next.Tls.Issuer == current.Tls.Issuer)
             {
                 LogSameRole(next.Role);
                 next.Dispose();
                 return false;
             }
-            agent.Options.SaveIdentity(next);
-            agent.Identity.Replace(next);
+            if (!trust.TryReplace(current, next))
+                return false;
             LogRenewed(next.Role, next.Validity.NotAfter);
-            renewed();
             return true;
         }
         catch (Exception e) when (e is JoinException or IOException)

@@ -52,7 +52,18 @@ public sealed class JoinClient(TimeProvider clock)
             var request = new RenewRequest { CertificateRequest = key.RequestPem };
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
             var answer = await PostAsync(client, ClusterPaths.Renew, RecordSerializer.Serialize(request), limited);
-            return key.Complete(Read(answer).Certificate, identity.Current.CaPem);
+            return key.Complete(Read(answer).Certificate, string.Join('\n', identity.Current.RootPems));
+        }, ct);
+
+    /// <summary>Requests what the node missed of CA rotations. The caller must verify the response.</summary>
+    /// <exception cref="JoinException">for any failure</exception>
+    internal Task<CatchUpResponse> CatchUpAsync(string manager, NodeIdentity identity, CancellationToken ct) =>
+        TimedAsync(manager, async (address, limited) =>
+        {
+            var request = RecordSerializer.Serialize(new CatchUpRequest { Certificate = identity.CertificatePem });
+            using var client = Client(address, ClusterConnector.Unverified());
+            return RecordSerializer.Deserialize<CatchUpResponse>(
+                await PostAsync(client, ClusterPaths.CatchUp, request, limited));
         }, ct);
 
     /// <summary>Tells the managers that this node leaves on purpose.</summary>

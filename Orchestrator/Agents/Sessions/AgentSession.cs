@@ -180,7 +180,10 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         var said = context.Monitor.Current;
         var inForce = 0UL;
-        var hello = new AgentHello { Description = said, Files = agent.Files.Sent, SupportsStreams = true };
+        var hello = new AgentHello
+        {
+            Description = said, Files = agent.Files.Sent, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
+        };
         await SayAsync(stream, hello, ct);
         // Not by the time of day: a clock that is set back would keep this node silent until it is down.
         var beat = agent.Clock.GetTimestamp();

@@ -33,6 +33,9 @@ internal sealed partial class SessionLoop : IDisposable
     /// <summary>The managers know this node no more, and hear nothing of it.</summary>
     public bool IsRemoved => _isRemoved;
 
+    /// <summary>Called when a session could not be opened, or broke.</summary>
+    public Action<Exception> Failed { private get; init; } = static _ => { };
+
     /// <summary>There is a status or a description to send.</summary>
     public void Wake() => Volatile.Read(ref _session)?.Wake();
 
@@ -104,6 +107,7 @@ internal sealed partial class SessionLoop : IDisposable
             if (e is SessionException { Leader: { } leader })
                 _context.Roster.Deferred(leader);
             LogFailure(manager, PeerException.In(e)?.Message ?? e.Message);
+            Failed(e);
             if (!IsEnd(e))
                 LogDefect(manager, e);
             return false;

@@ -11,6 +11,9 @@ internal static class NodeRefusals
 
     public const string LastToDemote = "attempting to demote the last manager of the swarm";
 
+    public const string Locked = "Swarm is encrypted and needs to be unlocked before it can be used. Please use "
+        + "\"docker swarm unlock\" to unlock it.";
+
     private const string NotInSwarm =
         "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" "
         + "to connect this node to swarm and try again.";
@@ -35,6 +38,7 @@ internal static class NodeRefusals
     {
         LocalNodeRole.Inactive => ApiException.Unavailable(NotInSwarm, ErrorCodes.NotInCluster),
         LocalNodeRole.Worker => ApiException.Unavailable(Worker, ErrorCodes.NotManager),
+        LocalNodeRole.Manager when status.IsLocked => ApiException.Unavailable(Locked, ErrorCodes.Locked),
         LocalNodeRole.Manager =>
             ApiException.Unavailable(status.Error.Length > 0 ? status.Error : "This manager is starting: try again."),
     };
@@ -48,6 +52,8 @@ internal static class NodeRefusals
     /// <summary>For a new cluster by force, which begins with what a manager has; it may be without a leader.</summary>
     public static void RequireManager(LocalNodeStatus status)
     {
+        if (status.IsLocked)
+            throw NotManager(status);
         if (status.Role != LocalNodeRole.Manager)
             throw ApiException.Unavailable("--force-new-cluster requires a manager's state, and this host has none: "
                 + (status.Role == LocalNodeRole.Worker
@@ -61,6 +67,10 @@ internal static class NodeRefusals
     {
         if (status.Role == LocalNodeRole.Inactive)
             throw ApiException.Unavailable("This node is not part of a swarm");
+        if (status.IsLocked && !force)
+            throw ApiException.Unavailable(
+                "Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.",
+                ErrorCodes.Locked);
         if (status.Role == LocalNodeRole.Manager && !force)
             throw ApiException.Unavailable(
                 Leaving(status, group),

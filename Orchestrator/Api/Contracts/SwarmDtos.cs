@@ -22,6 +22,9 @@ public sealed record SwarmDto
 
     public bool RootRotationInProgress { get; set; }
 
+    /// <summary>Not in Docker: the nodes that a CA rotation is waiting for; absent if there are none.</summary>
+    public IReadOnlyList<string>? RootRotationPendingNodes { get; set; }
+
     [JsonIgnore(Condition = Never)]
     public IReadOnlyList<string>? DefaultAddrPool { get; set; }
 

@@ -89,5 +89,6 @@ public sealed record TaskDefaultsDto
 
 public sealed record EncryptionConfigDto
 {
-    public bool AutoLockManagers { get; set; }
+    /// <summary>Absent in a request: unchanged.</summary>
+    public bool? AutoLockManagers { get; set; }
 }

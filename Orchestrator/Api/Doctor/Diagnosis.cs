@@ -37,6 +37,10 @@ public static class Diagnosis
 
     private static Finding OfNode(HostFacts facts) => facts.Node switch
     {
+        { IsLocked: true } => new Finding(
+            Severity.Error, "node", "this manager is locked, because autolock is on and its daemon has restarted",
+            "it does not count towards the quorum, and the other managers treat its node as down",
+            "run swarmnet unlock; swarmnet unlock-key on a running manager shows the key"),
         { Error.Length: > 0 } node => new Finding(
             Severity.Error, "node", $"this {Word(node.Role)} is not working: {node.Error}",
             "this host does not participate in the cluster until the error is resolved",

@@ -77,6 +77,7 @@ internal static class InfoMapper
     public static string PingState(LocalNodeStatus status) => status switch
     {
         { Role: LocalNodeRole.Inactive } => "inactive",
+        { IsLocked: true } => "locked",
         { Error.Length: > 0 } => "error",
         { Role: LocalNodeRole.Manager } => "active/manager",
         _ => "active/worker",
@@ -87,6 +88,8 @@ internal static class InfoMapper
         var status = context.Node.Status;
         if (status.Role == LocalNodeRole.Inactive)
             return new SwarmInfoDto { LocalNodeState = "inactive", Error = status.Error };
+        if (status.IsLocked)
+            return new SwarmInfoDto { LocalNodeState = "locked", Error = status.Error };
         var manager = status.Role == LocalNodeRole.Manager ? context.Manager : null;
         var state = manager?.Store.Current;
         var group = manager?.Group.Status;

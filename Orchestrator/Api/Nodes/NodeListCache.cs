@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Swarm;
 using Orchestrator.Model;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Store;
@@ -14,7 +15,7 @@ internal sealed class NodeListCache
 {
     private volatile KeptNodeList? _last;
 
-    public ReadOnlyMemory<byte> Get(StateSnapshot state, TlsInfoDto trust, GroupStatus group)
+    public ReadOnlyMemory<byte> Get(StateSnapshot state, ClusterTrust trust, GroupStatus group)
     {
         var known = _last;
         if (known is not null && ReferenceEquals(known.Nodes, state.Nodes)
@@ -30,5 +31,5 @@ internal sealed class NodeListCache
     }
 
     private sealed record KeptNodeList(
-        SortedMap<Node> Nodes, TlsInfoDto Trust, GroupStatus Group, ReadOnlyMemory<byte> Body);
+        SortedMap<Node> Nodes, ClusterTrust Trust, GroupStatus Group, ReadOnlyMemory<byte> Body);
 }

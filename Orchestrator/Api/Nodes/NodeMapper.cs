@@ -2,6 +2,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Services.Specs;
+using Orchestrator.Api.Swarm;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 
@@ -9,7 +10,7 @@ namespace Orchestrator.Api.Nodes;
 
 /// <summary>Nodes for one answer.</summary>
 /// <param name="trust">what every node trusts</param>
-internal sealed class NodeMapper(TlsInfoDto trust, GroupStatus group)
+internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
 {
     private const string OverlayPlugin = "Network/overlay";
 
@@ -20,7 +21,7 @@ internal sealed class NodeMapper(TlsInfoDto trust, GroupStatus group)
         CreatedAt = node.Meta.CreatedAt,
         UpdatedAt = node.Meta.UpdatedAt,
         Spec = Write(node.Spec),
-        Description = Write(node.Description),
+        Description = Write(node.Description, trust.Of(node)),
         Status = new()
         {
             State = StateOf(node).Word(),
@@ -73,7 +74,7 @@ internal sealed class NodeMapper(TlsInfoDto trust, GroupStatus group)
         Availability = spec.Availability.Word(),
     };
 
-    private NodeDescriptionDto Write(NodeDescription description) => new()
+    private static NodeDescriptionDto Write(NodeDescription description, TlsInfoDto tls) => new()
     {
         Hostname = Wire.OrNull(description.Hostname),
         Platform = Platform(description.Platform),
@@ -84,7 +85,7 @@ internal sealed class NodeMapper(TlsInfoDto trust, GroupStatus group)
             Labels = Wire.OrNull(EngineLabels(description)),
             Plugins = Wire.ListOrNull(PluginsOf(description), Plugin),
         },
-        TlsInfo = trust,
+        TlsInfo = tls,
     };
 
     private static ImmutableSortedDictionary<string, string> EngineLabels(NodeDescription description)

@@ -24,14 +24,15 @@ internal static class ClusterMapper
     private static readonly TimeSpan ShortestLifetime = TimeSpan.FromHours(1);
 
     /// <param name="withTokens">only for the endpoint that exists to show them</param>
-    public static SwarmDto Write(Cluster cluster, TlsInfoDto trust, bool withTokens) => new()
+    public static SwarmDto Write(Cluster cluster, ClusterTrust trust, bool withTokens) => new()
     {
         Id = cluster.Id.Value,
         Version = Meta.Version(cluster.Meta),
         CreatedAt = cluster.Meta.CreatedAt,
         UpdatedAt = cluster.Meta.UpdatedAt,
         Spec = Write(cluster.Spec),
-        TlsInfo = trust,
+        TlsInfo = trust.OfCluster,
+        RootRotationInProgress = cluster.Rotation is not null,
         DefaultAddrPool = FreeSubnets.PoolsOf(cluster.Spec),
         SubnetSize = (uint)cluster.Spec.SubnetSize,
         DataPathPort = (uint)cluster.Spec.DataPort,
@@ -52,6 +53,8 @@ internal static class ClusterMapper
             TaskHistoryLimit = HistoryLimit(dto.Orchestration?.TaskHistoryRetentionLimit) ?? current.TaskHistoryLimit,
             HeartbeatPeriod = HeartbeatPeriod(dto.Dispatcher?.HeartbeatPeriod ?? 0) ?? current.HeartbeatPeriod,
             CertificateLifetime = Lifetime(dto.CaConfig?.NodeCertExpiry ?? 0) ?? current.CertificateLifetime,
+            AutoLock = dto.EncryptionConfig?.AutoLockManagers ?? current.AutoLock,
+            ForceRotate = OrKeep(dto.CaConfig?.ForceRotate, current.ForceRotate),
             SnapshotInterval = OrKeep(dto.Raft?.SnapshotInterval, current.SnapshotInterval),
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
@@ -77,20 +80,20 @@ internal static class ClusterMapper
             HeartbeatTick = HeartbeatTick,
         },
         Dispatcher = new() { HeartbeatPeriod = Wire.Nanoseconds(spec.HeartbeatPeriod) },
-        CaConfig = new() { NodeCertExpiry = Wire.Nanoseconds(spec.CertificateLifetime) },
+        CaConfig = new()
+        {
+            NodeCertExpiry = Wire.Nanoseconds(spec.CertificateLifetime), ForceRotate = spec.ForceRotate,
+        },
+        EncryptionConfig = new() { AutoLockManagers = spec.AutoLock },
     };
 
     private static void RefuseUnavailable(SwarmSpecDto dto)
     {
         if (dto.Name is not (null or "" or Cluster.DefaultName))
             throw ApiException.Bad($"swarm spec must be named \"{Cluster.DefaultName}\"");
-        if (dto.EncryptionConfig?.AutoLockManagers == true)
-            throw ApiException.NotImplemented(
-                "EncryptionConfig.AutoLockManagers: locking managers is not available yet");
-        if (dto.CaConfig is { } ca && (ca.ExternalCas is { Count: > 0 } || ca.ForceRotate > 0
-            || !string.IsNullOrEmpty(ca.SigningCaCert) || !string.IsNullOrEmpty(ca.SigningCaKey)))
-            throw ApiException.NotImplemented(
-                "CAConfig: other CAs and the rotation of the cluster's CA are not available yet");
+        if (dto.CaConfig?.ExternalCas is { Count: > 0 })
+            throw ApiException.NotImplemented("CAConfig.ExternalCAs: external CAs are not supported. To use your own "
+                + "root CA, pass its certificate and key: swarmnet ca --rotate --ca-cert FILE --ca-key FILE");
         if (dto.TaskDefaults?.LogDriver is { Name.Length: > 0 })
             throw ApiException.NotImplemented("TaskDefaults.LogDriver: a log driver for all services is not available "
                 + "yet: set it for each service");

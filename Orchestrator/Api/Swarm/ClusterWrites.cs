@@ -8,10 +8,11 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Api.Swarm;
 
-/// <summary>Changes the cluster's settings and join tokens.</summary>
+/// <summary>Changes the cluster's settings, join tokens and keys.</summary>
 internal static class ClusterWrites
 {
-    public static async Task UpdateAsync(
+    /// <returns>whether the unlock key has changed</returns>
+    public static async Task<bool> UpdateAsync(
         ManagerContext manager, ulong version, SwarmSpecDto spec, TokenRotation rotation, CancellationToken ct)
     {
         var cluster = manager.Store.Current.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
@@ -25,9 +26,32 @@ internal static class ClusterWrites
         Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
         if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
             ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
+        if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
+            next = CaWrites.Begin(next, spec.CaConfig, manager);
+        next = WithUnlockKey(next, rotation.UnlockKey, manager);
         var applied = await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct);
         if (!applied.Accepted)
             throw ApiException.OutOfSequence();
+        return next.UnlockKey != cluster.UnlockKey;
+    }
+
+    public static Task EnableAutolockAsync(ManagerContext manager, CancellationToken ct) => manager.UntilAcceptedAsync(
+        state => state.Cluster is { Spec.AutoLock: false } cluster
+            ? [Change.Update(WithUnlockKey(
+                cluster with { Spec = cluster.Spec with { AutoLock = true } }, rotate: false, manager))]
+            : [],
+        ct);
+
+    private static Cluster WithUnlockKey(Cluster cluster, bool rotate, ManagerContext manager)
+    {
+        if (!cluster.Spec.AutoLock)
+            return rotate
+                ? throw ApiException.Bad("cannot rotate because autolock is not turned on")
+                : cluster with { UnlockKey = "" };
+        ClusterLevel.Require(manager, Formats.Teams, "locked managers");
+        return rotate || cluster.UnlockKey.Length == 0
+            ? cluster with { UnlockKey = UnlockKeys.Create(manager.Ids) }
+            : cluster;
     }
 
     private static Cluster Rotated(Cluster cluster, TokenRotation rotation, ManagerContext manager)
@@ -43,5 +67,5 @@ internal static class ClusterWrites
     }
 }
 
-/// <summary>Which join tokens to replace.</summary>
-internal readonly record struct TokenRotation(bool Worker, bool Manager);
+/// <summary>Which credentials to replace.</summary>
+internal readonly record struct TokenRotation(bool Worker, bool Manager, bool UnlockKey);

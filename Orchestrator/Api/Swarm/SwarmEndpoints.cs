@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Security;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Swarm;
@@ -24,9 +25,10 @@ internal sealed class SwarmEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var cluster = context.RequireManager().Store.Current.Cluster
-            ?? throw ApiException.Unavailable("the cluster is not set up yet");
+        var state = context.RequireManager().Store.Current;
+        var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
         var dto = ClusterMapper.Write(cluster, context.TlsInfo.Write(cluster), withTokens: true);
+        dto.RootRotationPendingNodes = Wire.OrNull(CaWrites.PendingNodes(state));
         return Respond.JsonAsync(http, dto, WireJson.Default.SwarmDto);
     }
 
@@ -37,7 +39,13 @@ internal sealed class SwarmEndpoints(ApiContext context)
             NodeRefusals.RequireManager(context.Node.Status);
         else
             NodeRefusals.RequireOutside(context.Node.Status);
-        var id = await context.Node.InitAsync(SwarmRequests.Read(request), http.RequestAborted);
+        var command = SwarmRequests.Read(request);
+        var id = await context.Node.InitAsync(command, http.RequestAborted);
+        if (command is { ForceNewCluster: true, Spec.AutoLock: true })
+        {
+            await ClusterWrites.EnableAutolockAsync(context.RequireManager(), http.RequestAborted);
+            await context.Node.ApplyUnlockKeyAsync(http.RequestAborted);
+        }
         await Respond.JsonAsync(http, id, WireJson.Default.String);
     }
 
@@ -62,23 +70,28 @@ internal sealed class SwarmEndpoints(ApiContext context)
         var manager = context.RequireManager();
         var version = http.ObjectVersion("swarm");
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.SwarmSpecDto);
-        var rotation = new TokenRotation(http.Flag("rotateWorkerToken"), http.Flag("rotateManagerToken"));
-        await ClusterWrites.UpdateAsync(manager, version, spec, rotation, http.RequestAborted);
+        var rotation = new TokenRotation(
+            http.Flag("rotateWorkerToken"), http.Flag("rotateManagerToken"), http.Flag("rotateManagerUnlockKey"));
+        if (await ClusterWrites.UpdateAsync(manager, version, spec, rotation, http.RequestAborted))
+            await context.Node.ApplyUnlockKeyAsync(http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
 
-    /// <summary>Managers are never locked, so there is no key.</summary>
     private Task UnlockKeyAsync(HttpContext http)
     {
-        context.RequireManager();
-        return Respond.JsonAsync(http, new UnlockKeyDto(), WireJson.Default.UnlockKeyDto);
+        var dto = new UnlockKeyDto { UnlockKey = context.RequireManager().Store.Current.Cluster?.UnlockKey ?? "" };
+        return Respond.JsonAsync(http, dto, WireJson.Default.UnlockKeyDto);
     }
 
     private async Task UnlockAsync(HttpContext http)
     {
-        await RequestBody.ReadAsync(http, WireJson.Default.UnlockKeyDto);
+        var request = await RequestBody.ReadAsync(http, WireJson.Default.UnlockKeyDto);
         if (context.Node.Status.Role == LocalNodeRole.Inactive)
             throw ApiException.Unavailable("This node is not part of a swarm");
-        throw ApiException.Conflict("swarm is not locked");
+        if (!context.Node.Status.IsLocked)
+            throw ApiException.Conflict("swarm is not locked");
+        var key = UnlockKeys.Parse(request.UnlockKey?.Trim() ?? "") ?? throw ApiException.Bad("invalid key string");
+        await context.Node.UnlockAsync(key, http.RequestAborted);
+        await Respond.EmptyAsync(http);
     }
 }

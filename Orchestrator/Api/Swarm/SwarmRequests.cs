@@ -13,8 +13,10 @@ internal static class SwarmRequests
 
     public static InitCommand Read(SwarmInitDto dto)
     {
-        if (dto.AutoLockManagers)
-            throw ApiException.NotImplemented("AutoLockManagers: locking managers is not available yet");
+        if (CaWrites.IsSupplied(dto.Spec?.CaConfig))
+            throw ApiException.NotImplemented("CAConfig: a new cluster creates its own CA. Replace it afterwards: "
+                + "swarmnet ca --rotate --ca-cert FILE --ca-key FILE");
+        var spec = ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), Unsaid);
         return new InitCommand
         {
             ListenAddress = dto.ListenAddr ?? "",
@@ -22,7 +24,7 @@ internal static class SwarmRequests
             DataPathAddress = DataPathAddress(dto.DataPathAddr),
             ForceNewCluster = dto.ForceNewCluster,
             Availability = Availability(dto.Availability),
-            Spec = AddressSettings.Read(dto, ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), Unsaid)),
+            Spec = AddressSettings.Read(dto, spec with { AutoLock = spec.AutoLock || dto.AutoLockManagers }),
         };
     }
 

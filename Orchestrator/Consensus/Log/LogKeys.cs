@@ -16,11 +16,13 @@ internal sealed class LogKeys
 
     private readonly string _path;
     private readonly ILogDisk _disk;
+    private readonly DiskSeal _seal;
     private volatile LogKey[] _keys;
 
-    private LogKeys(string path, ILogDisk disk, Action<Span<byte>> random, LogKey[] keys)
+    private LogKeys(string path, ILogDisk disk, Action<Span<byte>> random, DiskSeal seal, LogKey[] keys)
     {
         _path = path;
+        _seal = seal;
         _disk = disk;
         Random = random;
         _keys = keys;
@@ -40,16 +42,18 @@ internal sealed class LogKeys
 
     /// <param name="mayCreate">nothing in the directory is encrypted yet</param>
     /// <exception cref="LogException">damaged, or missing although it is needed</exception>
-    public static LogKeys Open(string directory, ILogDisk disk, Action<Span<byte>> random, bool mayCreate)
+    public static LogKeys Open(
+        string directory, ILogDisk disk, Action<Span<byte>> random, bool mayCreate, DiskSeal? seal = null)
     {
+        seal ??= DiskSeal.None;
         var path = Path.Combine(directory, DataFiles.Keys);
         if (File.Exists(path))
-            return new LogKeys(path, disk, random, Parse(AtomicFile.Read(path), path));
+            return new LogKeys(path, disk, random, seal, Parse(Read(path, seal), path));
         if (!mayCreate)
             throw new LogException(LogFailure.KeyMissing, $"the key file {path} is missing: the Raft log is encrypted "
                 + "and cannot be read without it. Nothing was changed. Put the file back if it was moved. "
                 + Corruption.WayOut);
-        var keys = new LogKeys(path, disk, random, []);
+        var keys = new LogKeys(path, disk, random, seal, []);
         keys.Save([LogKey.Make(random)]);
         return keys;
     }
@@ -83,8 +87,20 @@ internal sealed class LogKeys
 
     private void Save(LogKey[] keys)
     {
-        AtomicFile.Write(_disk, _path, [Format(keys)]);
+        _seal.Write(Format(keys), stored => AtomicFile.Write(_disk, _path, [stored]));
         _keys = keys;
+    }
+
+    private static byte[] Read(string path, DiskSeal seal)
+    {
+        try
+        {
+            return seal.Read(path, AtomicFile.Read);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new LogException(LogFailure.KeyMissing, $"{e.Message}. {Corruption.WayOut}", e);
+        }
     }
 
     private static byte[] Format(LogKey[] keys)

@@ -1,4 +1,5 @@
 using Orchestrator.Consensus.Core;
+using Orchestrator.Security;
 
 namespace Orchestrator.Consensus.Log;
 
@@ -13,6 +14,9 @@ internal sealed record RaftStorageOptions
 
     /// <summary>Who this member is when the directory was never used; not looked at otherwise.</summary>
     public required NewMember IfNew { get; init; }
+
+    /// <summary>Encrypts the key file while autolock is on.</summary>
+    public DiskSeal? Seal { get; init; }
 
     /// <summary>A new segment begins when the last one has this many bytes.</summary>
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;

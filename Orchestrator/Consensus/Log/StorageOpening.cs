@@ -112,7 +112,7 @@ internal sealed class StorageOpening
     {
         Directory = _directory,
         Disk = _disk,
-        Keys = LogKeys.Open(_directory, _disk, _random, mayCreateKeys),
+        Keys = LogKeys.Open(_directory, _disk, _random, mayCreateKeys, _options.Seal),
         Logger = logger,
         SegmentBytes = _options.SegmentBytes,
         ReserveBytes = _options.ReserveBytes,

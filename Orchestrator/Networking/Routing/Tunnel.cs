@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Orchestrator.Networking.Linux;
-using Orchestrator.Primitives;
 
 namespace Orchestrator.Networking.Routing;
 
@@ -14,6 +13,8 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
 
     private string KeyFile => Path.Combine(settings.Directory, "wireguard");
 
+    private string ReadKey() => Encoding.ASCII.GetString(settings.ReadSecret(KeyFile));
+
     /// <returns>empty when this host cannot encrypt</returns>
     internal async Task<string> PublicKeyAsync(CancellationToken ct)
     {
@@ -23,9 +24,9 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         {
             var key = await programs.RunAsync("", ["wg", "genkey"], "", ct);
             Directory.CreateDirectory(settings.Directory);
-            DurableFile.Replace(KeyFile, Encoding.ASCII.GetBytes(key));
+            settings.WriteSecret(KeyFile, Encoding.ASCII.GetBytes(key));
         }
-        return (await programs.RunAsync("", ["wg", "pubkey"], await File.ReadAllTextAsync(KeyFile, ct), ct)).Trim();
+        return (await programs.RunAsync("", ["wg", "pubkey"], ReadKey(), ct)).Trim();
     }
 
     /// <summary>Fits it to the nodes that there are.</summary>
@@ -44,7 +45,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         }
         if (!exists)
             await MakeAsync(ct);
-        var configuration = DataPlan.Configuration(view, (await File.ReadAllTextAsync(KeyFile, ct)).Trim());
+        var configuration = DataPlan.Configuration(view, ReadKey().Trim());
         await programs.RunAsync(
             settings.HostSpace, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
         var own = DataPlan.InnerAddress(view.Self, local.AddressFamily);

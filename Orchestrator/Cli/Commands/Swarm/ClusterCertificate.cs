@@ -1,17 +1,114 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Primitives;
+
 namespace Orchestrator.Cli.Commands.Swarm;
 
 internal static class ClusterCertificate
 {
+    private const int NamesShown = 5;
+
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(10);
+    private static readonly ImmutableArray<string> RotationFlags =
+        ["--ca-cert", "--ca-key", "--cert-expiry", "--detach"];
+
     public static CliCommand Build() =>
-        new("swarm ca", "Show the cluster's root CA certificate in PEM format.", RunAsync)
+        new("ca", "Show the cluster's root CA certificate in PEM format, or rotate the CA.", RunAsync)
     {
-        Examples = ["swarmnet swarm ca > ca.crt"],
+        Examples = ["swarmnet ca > ca.crt", "swarmnet ca --rotate"],
+        Flags =
+        [
+            Flag.Switch("--rotate", "Replace the CA, all node certificates and the join tokens"),
+            Flag.Text("--ca-cert", "PEM file of the root certificate to rotate to (default: generate one)", "path"),
+            Flag.Text("--ca-key", "PEM file of the ECDSA P-256 key of --ca-cert", "path"),
+            Flag.Text("--cert-expiry", "Validity period of the new node certificates (default: unchanged)", "duration"),
+            Flag.Switch("--detach", "Return without waiting for the rotation to complete", "-d"),
+            Flag.Quiet("Do not print the rotation's progress"),
+        ],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
+        if (!run.IsOn("--rotate") && RotationFlags.FirstOrDefault(run.IsGiven) is { } flag)
+            throw CliException.Usage($"{flag} requires --rotate");
         var swarm = await run.Api.GetSwarmAsync(ct);
+        if (run.IsOn("--rotate"))
+        {
+            await StartAsync(run, swarm, ct);
+            if (run.IsOn("--detach"))
+                return ExitCode.Ok;
+            swarm = await WaitAsync(run, ct);
+            Report(run, "The CA was rotated, and the join tokens have changed. Take a new backup.");
+        }
+        else if (swarm.RootRotationInProgress)
+            Report(run, ProgressOf(swarm));
         run.Out.WriteLine((swarm.TlsInfo.TrustRoot ?? "").TrimEnd('\n'));
         return ExitCode.Ok;
+    }
+
+    private static Task StartAsync(Invocation run, SwarmDto swarm, CancellationToken ct)
+    {
+        var config = swarm.Spec.CaConfig ??= new();
+        config.ForceRotate++;
+        (config.SigningCaCert, config.SigningCaKey) = (ReadPem(run, "--ca-cert"), ReadPem(run, "--ca-key"));
+        if (run.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+            config.NodeCertExpiry = expiry;
+        return run.Api.UpdateSwarmAsync(swarm, ct);
+    }
+
+    private static async Task<SwarmDto> WaitAsync(Invocation run, CancellationToken ct)
+    {
+        var clock = run.Context.Clock;
+        var (start, shown) = (clock.GetTimestamp(), "");
+        while (clock.GetElapsedTime(start) < WaitLimit)
+        {
+            string progress;
+            try
+            {
+                var swarm = await run.Api.GetSwarmAsync(ct);
+                if (swarm is { RootRotationInProgress: false, RootRotationPendingNodes: null or [] })
+                    return swarm;
+                progress = ProgressOf(swarm);
+            }
+            catch (CliException e) when (e.ExitCode == ExitCode.Unreachable && e.Status is null or 503)
+            {
+                progress = $"Cannot read the rotation's progress, retrying: {e.Message}";
+            }
+            if (progress != shown)
+                Report(run, shown = progress);
+            await Task.Delay(PollPeriod, clock, ct);
+        }
+        throw new CliException(
+            ExitCode.NotConverged, $"the CA rotation is not complete after {WaitLimit.TotalMinutes:0} minutes", shown,
+            "It continues in the background. \"swarmnet doctor\" names the nodes that it is waiting for.");
+    }
+
+    private static string ProgressOf(SwarmDto swarm) => swarm.RootRotationPendingNodes is { Count: > 0 } nodes
+        ? $"Rotating the CA: waiting for {string.Join(", ", nodes.Take(NamesShown))}"
+            + (nodes.Count > NamesShown ? " and others" : "")
+        : "Rotating the CA";
+
+    private static void Report(Invocation run, string line)
+    {
+        if (!run.IsOn("--quiet"))
+            run.Error.WriteLine(line);
+    }
+
+    private static string? ReadPem(Invocation run, string flag)
+    {
+        if (run.Text(flag) is not { } path)
+            return null;
+        try
+        {
+            using var reader = new StreamReader(new MemoryStream(run.Context.ReadFile(path)));
+            // An empty value would request a generated CA.
+            return reader.ReadToEnd() is { Length: > 0 } text
+                ? text
+                : throw CliException.Usage("the file is empty", $"in {flag} {path}");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw CliException.Usage($"cannot read the file: {e.Message}", $"in {flag} {path}");
+        }
     }
 }

@@ -55,12 +55,19 @@ internal static class ClusterInit
         if (request.ForceNewCluster)
         {
             WriteForced(run.Error, id);
+            if (request.AutoLockManagers)
+                await UnlockKeyCommand.PrintAsync(run, ct);
             return ExitCode.Ok;
         }
         run.Error.WriteLine($"This host is now a manager of a new cluster, as node {id}.");
         run.Error.WriteLine();
         await JoinTokenCommand.PrintAsync(run, JoinTokenCommand.Worker, ct);
         run.Error.WriteLine();
+        if (request.AutoLockManagers)
+        {
+            await UnlockKeyCommand.PrintAsync(run, ct);
+            run.Error.WriteLine();
+        }
         run.Error.WriteLine("Create a first service: swarmnet service create --name web --replicas 3 IMAGE");
         return ExitCode.Ok;
     }

@@ -15,7 +15,7 @@ internal static class ClusterSettings
         Flag.Text("--dispatcher-heartbeat", "Interval between node heartbeats (default 1s)", "duration"),
         Flag.Text("--snapshot-interval", "Number of Raft log entries between snapshots (default 10000).\n"
             + "A daemon's own --raft-snapshot-entries overrides it.", "uint"),
-        Flag.Switch("--autolock", "Not supported: a request to enable manager autolock is always refused"),
+        Flag.Switch("--autolock", "Encrypt the managers' keys; a restarted manager then needs the unlock key"),
     ];
 
     /// <returns>whether there was anything to set</returns>

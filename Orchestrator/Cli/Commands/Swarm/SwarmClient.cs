@@ -24,6 +24,18 @@ internal static class SwarmClient
             ApiQuery.With("/swarm/update", ApiQuery.Version(swarm.Version.Index)),
             ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
 
+    /// <returns>empty while autolock is off</returns>
+    public static async Task<string> GetUnlockKeyAsync(this ApiClient api, CancellationToken ct) =>
+        (await api.GetAsync("/swarm/unlockkey", () => WireJson.Default.UnlockKeyDto, ct)).UnlockKey ?? "";
+
+    public static Task UnlockSwarmAsync(this ApiClient api, string key, CancellationToken ct) => api.PostAsync(
+        "/swarm/unlock", ApiBody.Of(new UnlockKeyDto { UnlockKey = key }, WireJson.Default.UnlockKeyDto), ct);
+
+    public static Task RotateUnlockKeyAsync(this ApiClient api, SwarmDto swarm, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With("/swarm/update", ApiQuery.Version(swarm.Version.Index), ("rotateManagerUnlockKey", "true")),
+            ApiBody.Of(swarm.Spec, WireJson.Default.SwarmSpecDto), ct);
+
     public static Task RotateJoinTokensAsync(
         this ApiClient api, SwarmDto swarm, bool worker, bool manager, CancellationToken ct) =>
         api.PostAsync(

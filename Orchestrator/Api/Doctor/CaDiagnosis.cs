@@ -1,0 +1,20 @@
+using Orchestrator.Api.Swarm;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Doctor;
+
+/// <summary>Names the nodes that a CA rotation is waiting for. Pure.</summary>
+internal static class CaDiagnosis
+{
+    public static IEnumerable<Finding> Of(StateSnapshot state)
+    {
+        if (CaWrites.PendingNodes(state) is not [_, ..] pending)
+            yield break;
+        yield return new Finding(
+            Severity.Warn, "ca", $"the CA rotation is waiting for {CaWrites.Some(pending)}",
+            state.Cluster!.Rotation is null
+                ? "these nodes still trust the old CA"
+                : "the old CA stays valid, and no host can join, until the rotation is complete",
+            "if this lasts, check the daemon's log on these nodes; upgrade, stop or remove a node that cannot follow");
+    }
+}
