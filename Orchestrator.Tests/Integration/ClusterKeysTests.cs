@@ -113,7 +113,8 @@ internal sealed class ClusterKeysTests
         await off.Kill9Async();
 
         var newKey = (await first.DockerAsync("swarm", "unlock-key", "--rotate", "-q")).Succeeded().Split('\n')[^1];
-        var root = (await first.DockerAsync("swarm", "ca", "--rotate", "--quiet")).Succeeded().Trim();
+        (await first.DockerAsync("swarm", "ca", "--rotate")).Succeeded();
+        var root = (await first.DockerAsync("swarm", "ca")).Succeeded().Trim();
         Assert.That(TrustedBy(first), Is.EqualTo(root));
         await off.StartAgainAsync();
         Assert.That((await UnlockAsync(off, newKey, Client.Docker)).Errors, Does.Contain("invalid key provided"));

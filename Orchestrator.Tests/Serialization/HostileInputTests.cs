@@ -81,7 +81,7 @@ public sealed class HostileInputTests
             () => Read<string>("dbffffffff61"),
             Refuses("the data ends too early at byte 5"));
         Assert.That(() => Read<ReadOnlyMemory<byte>>("c67fffffff00"), Refuses("ends too early"));
-        Assert.That(() => Read<Node>("98c0c0c0c0c0c000c9ffffffff01"), Refuses("ends too early"));
+        Assert.That(() => Read<Node>("9fc0c0c0c0c0c000c0c0c0c0c0c0c0c9ffffffff01"), Refuses("ends too early"));
     }
 
     [TestCase("a1ff")]
