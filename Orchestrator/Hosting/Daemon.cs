@@ -95,7 +95,7 @@ internal sealed partial class Daemon(HostContext context)
         var options = context.Options;
         if (options is not { TlsCertificate: { } path, TlsKey: { } key })
             return WebCertificate.OfOurOwn(
-                new DataPaths(directory).WebCertificate, options.Hostname, context.Time, _logger);
+                new DataPaths(directory).WebCertificate, options.Hostname, context.Time, _logger, context.Seal);
         try
         {
             return WebCertificate.FromFiles(path, key, context.Time, _logger);

@@ -21,6 +21,9 @@ public sealed record AgentHello : AgentMessage
 
     /// <summary>The agent can read a <see cref="StreamInvitation"/>.</summary>
     [Key(2)] public bool SupportsStreams { get; init; }
+
+    /// <summary>Null from an agent that cannot follow a CA rotation. A change starts a new session.</summary>
+    [Key(3)] public NodeTls? Tls { get; init; }
 }
 
 /// <summary>Sent once in each period that <see cref="SessionSettings"/> names.</summary>
@@ -86,6 +89,9 @@ public sealed record SessionSettings : ManagerMessage
     /// In which the manager leads. Within an incarnation the one with the highest leads; others do not know that yet.
     /// </summary>
     [Key(4)] public ulong Term { get; init; }
+
+    /// <summary>Null in a cluster whose CA was never rotated.</summary>
+    [Key(5)] public TrustSettings? Trust { get; init; }
 }
 
 /// <summary>

@@ -25,6 +25,9 @@ public sealed record Node : IStoreObject
     /// <summary>1, 2, …: its place in the networks, the lowest that was free; 0 until it has one.</summary>
     [Key(6)] public int Number { get; init; }
 
+    /// <summary>Null until an agent that can follow a CA rotation has connected.</summary>
+    [Key(7)] public NodeTls? Tls { get; init; }
+
     public string Key => Id.Value;
 
     /// <summary>Hosts may share a hostname.</summary>
@@ -152,6 +155,9 @@ public enum AgentAbilities
 
     /// <summary>It separates the volumes and networks of namespaces, and applies the whole security context.</summary>
     Teams = 4096,
+
+    /// <summary>It follows <see cref="TrustSettings"/>.</summary>
+    CaRotation = 2048,
 }
 
 public enum NodeState

@@ -60,13 +60,18 @@ public static class Formats
 
     // Each rule below tests the newest format first.
 
-    internal static int OfCluster(Cluster cluster) => cluster.LastNetwork != 0 || !cluster.Spec.AddressPools.IsEmpty
-        || cluster.Spec.SubnetSize != Defaults.SubnetSize || cluster.Spec.DataPort != Defaults.DataPort
-        ? Networks
-        : Lowest;
+    internal static int OfCluster(Cluster cluster) => cluster switch
+    {
+        { Rotation: not null } or { Successions.IsEmpty: false } or { TagKey.Length: > 0 } => Teams,
+        { UnlockKey.Length: > 0 } or { Spec: { AutoLock: true } or { ForceRotate: not 0 } } => Teams,
+        { LastNetwork: not 0 } or { Spec.AddressPools.IsEmpty: false } => Networks,
+        { Spec: { SubnetSize: not Defaults.SubnetSize } or { DataPort: not Defaults.DataPort } } => Networks,
+        _ => Lowest,
+    };
 
     internal static int OfNode(Node node) => node switch
     {
+        { Tls: not null } => Teams,
         { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Volumes,
         { Description.Volumes: not null } or { Status.IsDataPathDown: true } => Volumes,
         { Description.Abilities: not AgentAbilities.None } => Images,

@@ -35,7 +35,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var ofCluster = context.Manager?.Store.Current is { } state
             ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
                 .Concat(VolumeDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
-                .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
+                .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId)).Concat(CaDiagnosis.Of(state))
             : [];
         IReadOnlyList<FindingDto> findings = [.. Diagnosis.Of(facts).Concat(ofCluster).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);

@@ -27,6 +27,7 @@ public static class ErrorCodes
     public const string NoLeader = "no_leader";
     public const string NotInCluster = "not_in_cluster";
     public const string NotManager = "not_manager";
+    public const string Locked = "locked";
     public const string AlreadyInCluster = "already_in_cluster";
     public const string ManagerCannotLeave = "manager_cannot_leave";
     public const string LastManagerCannotLeave = "last_manager_cannot_leave";

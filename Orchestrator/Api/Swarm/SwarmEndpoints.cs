@@ -25,7 +25,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var state = context.RequireManager().Store.Current;
+        var state = context.RequireManager(http).Store.Current;
         var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
         var dto = ClusterMapper.Write(cluster, context.TlsInfo.Write(cluster), withTokens: true);
         dto.RootRotationPendingNodes = Wire.OrNull(CaWrites.PendingNodes(state));
@@ -43,7 +43,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
         var id = await context.Node.InitAsync(command, http.RequestAborted);
         if (command is { ForceNewCluster: true, Spec.AutoLock: true })
         {
-            await ClusterWrites.EnableAutolockAsync(context.RequireManager(), http.RequestAborted);
+            await ClusterWrites.EnableAutolockAsync(context.RequireManager(http), http.RequestAborted);
             await context.Node.ApplyUnlockKeyAsync(http.RequestAborted);
         }
         await Respond.JsonAsync(http, id, WireJson.Default.String);
@@ -79,7 +79,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
 
     private Task UnlockKeyAsync(HttpContext http)
     {
-        var dto = new UnlockKeyDto { UnlockKey = context.RequireManager().Store.Current.Cluster?.UnlockKey ?? "" };
+        var dto = new UnlockKeyDto { UnlockKey = context.RequireManager(http).State.Cluster?.UnlockKey ?? "" };
         return Respond.JsonAsync(http, dto, WireJson.Default.UnlockKeyDto);
     }
 

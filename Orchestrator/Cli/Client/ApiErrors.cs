@@ -62,6 +62,7 @@ internal static class ApiErrors
         ErrorCodes.ManagerCannotLeave => $"Demote this node first: swarmnet node demote self\n{ForceLeave}",
         ErrorCodes.VersionConflict => "The object was modified concurrently: run the command again.",
         ErrorCodes.NoLeader => "Restore quorum (a majority of the managers), then run the command again.",
+        ErrorCodes.Locked => "Unlock this manager: swarmnet unlock",
         ErrorCodes.NotManager => "Run the command on a manager.",
         ErrorCodes.NotInCluster => "Start a cluster with \"swarmnet init\",\n"
             + "or join one with \"swarmnet join --token TOKEN HOST:PORT\".",

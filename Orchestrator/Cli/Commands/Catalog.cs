@@ -125,7 +125,6 @@ internal static class Catalog
                 Children =
                 [
                     .. OfHost,
-                    new("ca", "Show the cluster's root CA certificate") { Build = ClusterCertificate.Build },
                 ],
             },
             new("explain", "Explain scheduling decisions", CommandTopic.Observability)
@@ -217,5 +216,8 @@ internal static class Catalog
         new("update", "Update the cluster settings", CommandTopic.Cluster) { Build = ClusterUpdate.Build },
         new("leave", "Remove this host from its cluster", CommandTopic.Cluster) { Build = ClusterLeave.Build },
         new("join-token", "Show or rotate the join tokens", CommandTopic.Cluster) { Build = JoinTokenCommand.Build },
+        new("ca", "Show or rotate the cluster's root CA", CommandTopic.Cluster) { Build = ClusterCertificate.Build },
+        new("unlock", "Unlock this manager after a restart", CommandTopic.Cluster) { Build = ClusterUnlock.Build },
+        new("unlock-key", "Show or rotate the unlock key", CommandTopic.Cluster) { Build = UnlockKeyCommand.Build },
     ];
 }
