@@ -123,6 +123,40 @@ public sealed class ClusterNamesTests
         Assert.That(Resolve("8.1.0.10.in-addr.arpa", DnsMessages.Pointer), Is.EqualTo("\u0005solo8\u0003net\0"));
     }
 
+    [Test]
+    public void On_a_shared_network_a_plain_name_never_leads_to_another_namespace()
+    {
+        _plane.Apply(Change.Update(_plane.State.NetworkNamed("net")! with { SharedWith = ["blue", "red"] }));
+        var (own, blue) = (Start(Service("db", "primary"), "t1"), Start(InNamespace("blue", "db"), "t2"));
+        Start(InNamespace("red", "api", "db", "primary", "db.blue.swarmnet.internal", "example.com"), "t3");
+        Assert.That((Resolve("tasks.db"), Resolve("primary")), Is.EqualTo((own, own)));
+        Assert.That((Resolve("api"), Resolve("api.net"), Resolve("example.com")), Is.EqualTo((Forwarded, Forwarded, Forwarded)));
+        Assert.That(Resolve("db.blue.swarmnet.internal"),
+            Is.EqualTo(_plane.State.ServiceNamed("blue/db")!.VirtualAddresses.Single().Address));
+
+        _client = Start(InNamespace("blue", "app"), "t4", node: "one");
+        Assert.That((Resolve("tasks.db"), Resolve("tasks.db.default.swarmnet.internal")), Is.EqualTo((blue, own)));
+        Assert.That(Resolve("primary"), Is.EqualTo(Forwarded));
+    }
+
+    [Test]
+    public void Tasks_on_the_ingress_network_have_no_names_and_no_reverse_names()
+    {
+        var other = Start(_plane.AddService("db", 0, spec => spec with { Namespace = "blue" }), "t1", node: "one");
+        _client = Start(_plane.AddService("app", 0, spec => spec with { Namespace = "red" }), "t2", node: "one");
+        var reversed = $"{string.Join('.', other.Split('.').Reverse())}.in-addr.arpa";
+        Assert.That((Resolve("db"), Resolve("db.blue.swarmnet.internal"), Resolve(reversed, DnsMessages.Pointer)),
+            Is.EqualTo((Forwarded, Forwarded, Forwarded)));
+    }
+
+    private ServiceId InNamespace(string space, string name, params string[] aliases) =>
+        _plane.AddService($"{space}-{name}", 0, spec => spec with
+        {
+            Name = name,
+            Namespace = space,
+            Template = spec.Template with { Networks = [new() { Network = "net-net", Aliases = [.. aliases] }] },
+        });
+
     private ServiceId Service(
         string name, string hostname = "", ImmutableSortedDictionary<string, string>? labels = null,
         string[]? networks = null, string? alias = null) => _plane.AddService(name, 0, spec => spec with

@@ -50,7 +50,8 @@ internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetwo
         }
     }
 
-    private static RuntimeNetwork ToRuntime(RoutedNetwork network) => new(network.Id, network.Name, Attachment: "")
+    private static RuntimeNetwork ToRuntime(RoutedNetwork network) => new(
+        network.Id, EngineNames.Of(network.Namespace, network.Name), Attachment: "")
     {
         ForeignDriver = network.ForeignDriver, ConfigFrom = network.ConfigFrom, Options = network.Options,
     };

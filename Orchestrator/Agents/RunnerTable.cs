@@ -162,6 +162,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         && All().Select(runner => runner.View).Any(other =>
             other.Seen is ContainerFinding.Seen { Container.State: ContainerState.Running }
             && (other.Task.Dropped || other.Task.Status.State.IsTerminal())
+            && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
 
     private void Remove(TaskRunner runner)

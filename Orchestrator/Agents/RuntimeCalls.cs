@@ -133,7 +133,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     }
 
     private static RuntimeNetwork ToRuntime(AssignedNetwork joined, string attachment) =>
-        new(joined.Network.Id, joined.Network.Name, attachment)
+        new(joined.Network.Id, EngineNames.Of(joined.Network.Namespace, joined.Network.Name), attachment)
         {
             Aliases = joined.Aliases,
             ForeignDriver = joined.Network.ForeignDriver,
@@ -148,7 +148,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         try
         {
             var context = TemplateContext.Of(task, node());
-            var container = TemplateExpander.Expand(task.Template.Container, context);
+            var container = TaskIsolation.Apply(task, TemplateExpander.Expand(task.Template.Container, context));
             if (agent.Sockets is { } sockets)
                 container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
             return new RuntimeTask(
@@ -158,6 +158,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 Limits = task.Template.Resources?.Limits ?? new(),
                 HostPorts = isForItself ? [] : task.HostPorts,
                 OwnPorts = isForItself ? [.. task.HostPorts, .. task.IngressPorts] : [],
+                Namespace = task.Namespace,
                 NodeNetwork = task.NodeNetwork,
                 Devices = GrantedResources.DevicesOf(task.Granted),
                 LogDriver = task.Template.LogDriver,

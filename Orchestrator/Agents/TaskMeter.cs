@@ -28,7 +28,10 @@ internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
             {
                 if (await TryReadAsync(task.ContainerId, token) is { } stats)
                     found.Add(new TaskUse(
-                        task.TaskId, task.Assignment.ServiceName, task.Assignment.TaskName, stats));
+                        task.TaskId, task.Assignment.ServiceName, task.Assignment.TaskName, stats)
+                    {
+                        Namespace = task.Assignment.Namespace,
+                    });
             });
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)

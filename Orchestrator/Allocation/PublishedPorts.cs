@@ -28,7 +28,7 @@ internal static class PublishedPorts
         var publishes = endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress);
         var onHosts = publishes ? HostPortsOf(state, wanted.Id) : [];
         foreach (var port in endpoint.Ports)
-            if ((problem = ConflictOf(state, wanted.Id, port, onHosts)?.Message) is not null)
+            if ((problem = ConflictOf(state, wanted, port, onHosts)?.Message) is not null)
                 return false;
         var taken = new HashSet<PortKey>(onHosts.Keys);
         taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
@@ -49,8 +49,9 @@ internal static class PublishedPorts
     /// <summary>The first port of the service that is already taken.</summary>
     public static PortConflict? FindConflict(StateSnapshot state, Service wanted)
     {
+        state = state.Unscoped;
         var onHosts = HostPortsOf(state, wanted.Id);
-        return wanted.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, wanted.Id, port, onHosts))
+        return wanted.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, wanted, port, onHosts))
             .FirstOrDefault(conflict => conflict is not null);
     }
 
@@ -80,22 +81,27 @@ internal static class PublishedPorts
     }
 
     private static PortConflict? ConflictOf(
-        StateSnapshot state, ServiceId service, PortConfig port, Dictionary<PortKey, Service> onHosts)
+        StateSnapshot state, Service wanted, PortConfig port, Dictionary<PortKey, Service> onHosts)
     {
         if (port is not { Published: not 0, PublishedEnd: 0 })
             return null;
-        if (OwnerOf(state, port) is { } owner && owner.Id != service)
-            return InUse(port, owner, "an ingress port");
+        if (OwnerOf(state, port) is { } owner && owner.Id != wanted.Id)
+            return InUse(wanted, port, owner, "an ingress port");
         if (port.Mode != PublishMode.Ingress)
             return null;
         if (onHosts.TryGetValue(PortKey.Of(port), out var other))
-            return InUse(port, other, "a host-published port");
-        return OwnUse(state, port) is { } use ? new(port, $"port '{port.Published}' is already in use {use}") : null;
+            return InUse(wanted, port, other, "a host-published port");
+        return OwnUse(state, port) is { } use
+            ? new(port, $"port '{port.Published}' is already in use {use}",
+                IsDataPort: port.Protocol == PortProtocol.Udp)
+            : null;
     }
 
-    private static PortConflict InUse(PortConfig port, Service by, string how) => new(
-        port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {how}",
-        by.Spec.Name);
+    private static PortConflict InUse(Service wanted, PortConfig port, Service by, string how) =>
+        by.Namespace != wanted.Namespace
+            ? new(port, $"port '{port.Published}' is already in use by a service of another namespace as {how}")
+            : new(port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {how}",
+                by.Spec.Name);
 
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>
         state.Claims.TryGetValue(Claim.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
@@ -136,5 +142,5 @@ internal static class PublishedPorts
     }
 }
 
-/// <param name="Owner">the name of the service that has the port; null if the cluster itself uses it</param>
-internal sealed record PortConflict(PortConfig Port, string Message, string? Owner = null);
+/// <param name="Owner">the name of the service that has the port; null unless it is in the same namespace</param>
+internal sealed record PortConflict(PortConfig Port, string Message, string? Owner = null, bool IsDataPort = false);

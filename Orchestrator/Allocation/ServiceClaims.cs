@@ -14,8 +14,9 @@ public static class ServiceClaims
         [NotNullWhen(false)] out string? problem)
     {
         service = null;
-        problem = ProblemOfNetworks(state, wanted.Spec) ?? ServiceFiles.ProblemOf(state, wanted.Spec);
-        if (problem is not null || !PublishedPorts.TryChoose(state, wanted, out var ports, out problem)
+        var own = state.In(wanted.Namespace);
+        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec);
+        if (problem is not null || !PublishedPorts.TryChoose(state.Unscoped, wanted, out var ports, out problem)
             || !TryFindAddresses(state, wanted, out var addresses, out problem))
             return false;
         if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
@@ -33,7 +34,7 @@ public static class ServiceClaims
         growth = [];
         if (TryAllocate(state, wanted, out service, out problem))
             return true;
-        growth = NetworkGrowth.Of(state, state.NetworksOf(wanted.Spec));
+        growth = NetworkGrowth.Of(state.Unscoped, state.NetworksOf(wanted.Spec));
         return !growth.IsEmpty && StateStore.After(state, new Transaction { Changes = growth }, out _) is { } grown
             && TryAllocate(grown, wanted, out service, out problem);
     }
@@ -53,7 +54,9 @@ public static class ServiceClaims
             if (network.Spec.Ingress)
                 return $"Service cannot be explicitly attached to the ingress network \"{network.Spec.Name}\"";
         }
-        return publishes && state.NetworksOf(spec).IsEmpty
+        var isIsolated = spec is { Namespace.Length: > 0, Template.Networks.IsEmpty: true }
+            && !Dependencies.Of(spec).Any(dependency => dependency.Network);
+        return (publishes || isIsolated) && state.NetworksOf(spec).IsEmpty
             ? "service needs ingress network, but no ingress network is present: "
                 + "swarmnet network create --driver overlay --ingress ingress"
             : null;

@@ -35,7 +35,7 @@ public static class Subnets
         [NotNullWhen(false)] out string? problem)
     {
         Invariant.Require(state.Cluster is not null, "networks belong to a cluster");
-        return TryAllocate(state, state.Cluster, state.Nodes.Values, wanted, out network, out problem);
+        return TryAllocate(state.Unscoped, state.Cluster, state.Nodes.Values, wanted, out network, out problem);
     }
 
     /// <summary>The network's IPv4 subnets, oldest first; none if an engine assigns its addresses.</summary>
@@ -75,7 +75,7 @@ public static class Subnets
             (network, problem) = (numbered, null);
             return true;
         }
-        problem = ProblemOfPools(state, wanted.Spec, out var asked);
+        problem = ProblemOfPools(state, wanted, out var asked);
         if (problem is not null)
             return false;
         if ((asked.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
@@ -98,9 +98,10 @@ public static class Subnets
         return true;
     }
 
-    private static string? ProblemOfPools(StateSnapshot state, NetworkSpec spec, out List<AskedSubnet> asked)
+    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork wanted, out List<AskedSubnet> asked)
     {
         asked = [];
+        var spec = wanted.Spec;
         foreach (var pool in spec.Pools)
         {
             if (pool is { Subnet: "", Range: "", Gateway: "", Reserved.IsEmpty: true })
@@ -117,7 +118,7 @@ public static class Subnets
             if (asked.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
                 return $"invalid subnet {pool.Subnet}: a network can have only one {subnet.Family} subnet, and "
                     + $"{other.Subnet} is already specified";
-            if (Overlapping(state, subnet).FirstOrDefault() is { } overlap)
+            if (Overlapping(state, subnet, wanted.Namespace).FirstOrDefault() is { } overlap)
                 return $"invalid subnet {pool.Subnet}: it overlaps {overlap}";
             asked.Add(new AskedSubnet(subnet, gateway));
         }
@@ -204,11 +205,13 @@ public static class Subnets
         return subnet.Contains(address) ? null : $"parent subnet {subnet} doesn't contain this address";
     }
 
-    private static IEnumerable<string> Overlapping(StateSnapshot state, AddressBlock subnet) =>
+    private static IEnumerable<string> Overlapping(StateSnapshot state, AddressBlock subnet, string space) =>
         from network in state.Networks.Values
         from other in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6)
         where other.Length > 0 && AddressBlock.Parse(other).Overlaps(subnet)
-        select $"{other} of network {network.Spec.Name}";
+        select network.IsVisibleIn(space)
+            ? $"{other} of network {network.Spec.Name}"
+            : "a network of another namespace";
 
     private static AskedSubnet? FreeSubnet(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes) =>
         new FreeSubnets(state, spec, nodes).Take(spec.SubnetSize) is { } subnet

@@ -1,6 +1,8 @@
+using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Audit;
 using Orchestrator.Api.Logs;
 using Orchestrator.Api.Tasks;
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -15,8 +17,14 @@ public sealed record ManagerContext(
 
     public required INodeStreams Streams { get; init; }
 
-    /// <summary>The state as the caller's namespace sees it.</summary>
-    public StateSnapshot State => Store.Current;
+    /// <summary>The state as the caller's namespace sees it; the whole state for cluster-level work.</summary>
+    public StateSnapshot State => IsScoped ? Store.Current.In(Namespace) : Store.Current;
+
+    /// <summary>The stored name of the request's namespace.</summary>
+    internal string Namespace => Namespaces.ToStored(Caller.Namespace);
+
+    /// <summary>False for the daemon's own loops, and for routes that only a cluster-wide role can grant.</summary>
+    internal bool IsScoped { get; private init; }
 
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
     internal Caller Caller { get; init; } = Caller.Local;
@@ -26,6 +34,14 @@ public sealed record ManagerContext(
 
     /// <summary>Serializes this manager's writes under quotas, which would otherwise keep refusing each other.</summary>
     internal SemaphoreSlim QuotaWrites { get; } = new(1);
+
+    /// <summary>This manager on behalf of a request's caller.</summary>
+    internal ManagerContext For(HttpContext http) => this with
+    {
+        Caller = Caller.Of(http),
+        IsScoped = http.RequiredPermission() is not { } permission || PermissionCatalog.IsNamespaced(permission)
+            || PermissionCatalog.Find(permission.ToString()) is null,
+    };
 
     /// <exception cref="ApiException">the caller lacks the permission in the request's namespace</exception>
     /// <param name="reason">names what needs the permission</param>

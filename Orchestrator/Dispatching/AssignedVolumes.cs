@@ -22,7 +22,7 @@ internal static class AssignedVolumes
             var (container, options) = (assignment.Template.Container, mount.Volume ?? new VolumeOptions());
             var mounts = container.Mounts.Replace(mount, mount with
             {
-                Source = volume.EngineName,
+                Source = EngineNames.Plain(volume.EngineName), // the agent adds the prefix
                 Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
             });
             var isRequired = volume.IsCreated && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always;

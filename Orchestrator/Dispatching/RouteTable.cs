@@ -154,6 +154,8 @@ internal sealed record RouteTable
         Id = network.Id,
         Number = network.Number,
         Name = network.Spec.Name,
+        Namespace = network.Namespace,
+        IsShared = !network.SharedWith.IsEmpty,
         Subnet = network.Subnet,
         ExtraSubnets = network.ExtraSubnets,
         Gateway = network.Gateway,

@@ -71,6 +71,7 @@ internal sealed record ServiceRoutes
                 Id = task.Id,
                 Service = task.ServiceId,
                 Name = state.NameOf(task),
+                Namespace = state.SpecOf(task).Namespace,
                 Node = node.Number,
                 Addresses = DefaultRouteFirst(state, task.Addresses),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
@@ -129,6 +130,7 @@ internal sealed record ServiceRoutes
         {
             Id = service.Id,
             Name = service.Spec.Name,
+            Namespace = service.Namespace,
             Endpoints = [.. networks.Select(network => EndpointOf(service, network))],
             Ports = service.IngressPorts,
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec),

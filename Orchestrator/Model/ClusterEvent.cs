@@ -7,6 +7,9 @@ namespace Orchestrator.Model;
 [MessagePackObject]
 public sealed record ClusterEvent
 {
+    /// <summary>The attribute that events of objects outside the default namespace have.</summary>
+    public const string NamespaceAttribute = "namespace";
+
     [Key(0)] public required EventPlace Place { get; init; }
 
     /// <summary>Never before that of the event before it.</summary>

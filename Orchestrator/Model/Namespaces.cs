@@ -23,6 +23,10 @@ public static class Namespaces
 
     /// <summary>A name that is unique in the cluster. No valid name of an object contains a slash.</summary>
     public static string Qualify(string stored, string name) => stored.Length == 0 ? name : $"{stored}/{name}";
+
+    /// <summary>Names an object in a message that is read in the namespace <paramref name="reader"/>.</summary>
+    public static string Describe(string reader, Service service) =>
+        service.Namespace == reader ? service.Spec.Name : "a service of another namespace";
 }
 
 /// <summary>A stored object whose name is unique only within its namespace.</summary>

@@ -104,6 +104,12 @@ public sealed record RoutedNetwork
 
     /// <summary>IPv4 subnets added as the network grew, oldest first.</summary>
     [Key(16)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(17)] public string Namespace { get; init; } = "";
+
+    /// <summary>Tasks of other namespaces may be on it, so each namespace has its own DNS names.</summary>
+    [Key(18)] public bool IsShared { get; init; }
 }
 
 /// <summary>
@@ -131,6 +137,9 @@ public sealed record RoutedService
 
     /// <summary>See <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     [Key(6)] public bool PublishesNotReady { get; init; }
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(7)] public string Namespace { get; init; } = "";
 }
 
 /// <summary>A service on one of its networks.</summary>
@@ -183,6 +192,9 @@ public sealed record RoutedTask
 
     /// <summary>It is also on a network of another driver, whose names the engine resolves.</summary>
     [Key(10)] public bool HasEngineNetwork { get; init; }
+
+    /// <summary>Of its service. An attached container has none, and counts as part of its network's.</summary>
+    [Key(11)] public string Namespace { get; init; } = "";
 
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);

@@ -9,6 +9,7 @@ namespace Orchestrator.Model;
 [MessagePackObject]
 public sealed record PlacementRecord : IStoreObject
 {
+    /// <summary>Qualified by its namespace. Users cannot delete a record, so it keeps no namespace in use.</summary>
     [Key(0)] public required string ServiceName { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();

@@ -47,7 +47,7 @@ public sealed record Service : IStoreObject, INamespaced
 
     public string Namespace => Spec.Namespace;
 
-    public string? UniqueName => Spec.Name;
+    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

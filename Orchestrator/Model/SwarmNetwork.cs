@@ -2,9 +2,9 @@ using MessagePack;
 
 namespace Orchestrator.Model;
 
-/// <summary>A network that tasks on all nodes can join. It changes only by gaining subnets.</summary>
+/// <summary>A network that tasks on all nodes can join. Only its subnets and its sharing change.</summary>
 [MessagePackObject]
-public sealed record SwarmNetwork : IStoreObject
+public sealed record SwarmNetwork : IStoreObject, INamespaced
 {
     [Key(0)] public required NetworkId Id { get; init; }
 
@@ -31,9 +31,17 @@ public sealed record SwarmNetwork : IStoreObject
     /// <summary>IPv4 subnets added as the network grew, oldest first. They share <see cref="Gateway"/>.</summary>
     [Key(8)] public ImmutableArray<string> ExtraSubnets { get; init; } = [];
 
+    [Key(9)] public string Namespace { get; init; } = "";
+
+    /// <summary>Other namespaces whose services may join it; as stored, in ordinal order.</summary>
+    [Key(10)] public ImmutableArray<string> SharedWith { get; init; } = [];
+
     public string Key => Id.Value;
 
-    public string? UniqueName => Spec.Name;
+    public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
+
+    /// <summary>Every namespace uses the ingress network, on which tasks do not reach each other.</summary>
+    public bool IsVisibleIn(string space) => space == Namespace || Spec.Ingress || SharedWith.Contains(space);
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

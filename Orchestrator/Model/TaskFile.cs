@@ -6,7 +6,7 @@ namespace Orchestrator.Model;
 /// What tasks can get as a file. Its data never changes, so that tasks and revisions can point to it: other data is
 /// another file, which takes over the name.
 /// </summary>
-public abstract record TaskFile : IStoreObject
+public abstract record TaskFile : IStoreObject, INamespaced
 {
     [Key(0)] public required FileId Id { get; init; }
 
@@ -27,9 +27,11 @@ public abstract record TaskFile : IStoreObject
     /// <summary>Another one has the name now; this one is there for those that still use it.</summary>
     [Key(7)] public bool IsReplaced { get; init; }
 
+    [Key(8)] public string Namespace { get; init; } = "";
+
     public string Key => Id.Value;
 
-    public string? UniqueName => IsReplaced ? null : Name;
+    public string? UniqueName => IsReplaced ? null : Namespaces.Qualify(Namespace, Name);
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

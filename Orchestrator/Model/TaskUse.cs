@@ -4,7 +4,11 @@ namespace Orchestrator.Model;
 
 /// <summary>What one running task uses.</summary>
 /// <param name="TaskName"><c>service.slot.taskid</c></param>
-public sealed record TaskUse(TaskId TaskId, string ServiceName, string TaskName, ContainerStats Stats);
+public sealed record TaskUse(TaskId TaskId, string ServiceName, string TaskName, ContainerStats Stats)
+{
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    public string Namespace { get; init; } = "";
+}
 
 /// <summary>One reading.</summary>
 /// <param name="CpuNanoseconds">CPU time since the start</param>

@@ -8,14 +8,14 @@ namespace Orchestrator.Model;
 /// failovers leave several copies, with a row each.
 /// </summary>
 [MessagePackObject]
-public sealed record Volume : IStoreObject
+public sealed record Volume : IStoreObject, INamespaced
 {
     [Key(0)] public required string Id { get; init; }
 
     /// <summary>Every placement updates the row, so that a placement and a removal cannot both be accepted.</summary>
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>The source of the mount, with templates expanded.</summary>
+    /// <summary>The expanded source of the mount, with the prefix of <see cref="EngineNames"/>.</summary>
     [Key(2)] public required string Name { get; init; }
 
     [Key(3)] public required NodeId NodeId { get; init; }
@@ -51,6 +51,11 @@ public sealed record Volume : IStoreObject
 
     /// <summary>A name is bound to one node at most. Encoded, because volume names are case-sensitive.</summary>
     public string? UniqueName => IsBound ? Convert.ToHexString(Encoding.UTF8.GetBytes(Name)) : null;
+
+    public string Namespace => EngineNames.NamespaceOf(Name);
+
+    /// <summary>The name that users see.</summary>
+    public string PlainName => EngineNames.Plain(Name);
 
     /// <summary>Tasks may use it.</summary>
     public bool IsActive => !IsStale && Removal.Length == 0;

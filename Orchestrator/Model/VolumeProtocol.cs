@@ -6,7 +6,7 @@ namespace Orchestrator.Model;
 [MessagePackObject]
 public sealed record VolumeReference
 {
-    /// <inheritdoc cref="Volume.Name"/>
+    /// <inheritdoc cref="Volume.PlainName"/>
     [Key(0)] public required string Name { get; init; }
 
     [Key(1)] public required string EngineName { get; init; }
@@ -15,7 +15,7 @@ public sealed record VolumeReference
     [Key(2)] public string Id { get; init; } = "";
 
     public static VolumeReference To(Volume volume) =>
-        new() { Name = volume.Name, EngineName = volume.EngineName, Id = volume.IsLabelled ? volume.Id : "" };
+        new() { Name = volume.PlainName, EngineName = volume.EngineName, Id = volume.IsLabelled ? volume.Id : "" };
 
     public bool Matches(EngineVolume? found) => found is not null && (Id.Length == 0 || found.Id == Id);
 }

@@ -345,7 +345,8 @@ internal sealed partial class NetworkWork : IDisposable
         ];
         var rules = HostRules.Text(
             everywhere.Where(port => port.Address is null && !taken.ContainsKey(port)),
-            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted);
+            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
+            wishes.View.Tasks.Values.Any(task => task.Node == wishes.View.Self && task.Namespace.Length > 0));
         if (rules == _hostRules && _hostListing.Length > 0 && (!look || await ListAsync(ct) == _hostListing))
             return;
         await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);

@@ -15,7 +15,8 @@ internal static class FileVersions
     /// <summary>All that have the name of this one, or have had it, newest first.</summary>
     public static IEnumerable<TaskFile> Of(StateSnapshot state, TaskFile file) =>
         (file is Secret ? state.Secrets.Values : (IEnumerable<TaskFile>)state.Configs.Values)
-            .Where(other => other.Name.Equals(file.Name, StringComparison.OrdinalIgnoreCase))
+            .Where(other => other.Namespace == file.Namespace
+            && other.Name.Equals(file.Name, StringComparison.OrdinalIgnoreCase))
             .OrderByDescending(other => other.Number);
 
     /// <summary>

@@ -18,7 +18,7 @@ internal static class StartGate
             return null;
         foreach (var after in order)
         {
-            if (state.ServiceMeant(after.Service) is not { } other)
+            if (state.In(service.Namespace).ServiceMeant(after.Service) is not { } other)
                 return $"waiting for service {after.Service}, which does not exist";
             if (!HasCome(state, other, after.Condition))
                 return after.Condition == StartCondition.Completed

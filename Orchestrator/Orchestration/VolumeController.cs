@@ -61,7 +61,7 @@ public sealed class VolumeController : IController
             draft.Put(volume with
             {
                 Removal = "",
-                Warning = $"volume {volume.Name} was not removed from node {volume.Hostname}: {result.Error}",
+                Warning = $"volume {volume.PlainName} was not removed from node {volume.Hostname}: {result.Error}",
                 IsStale = volume.IsStale || draft.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
             });
         else if ((found?.Id == volume.Id && !volume.IsLabelled) || volume.Hostname != node.Description.Hostname)

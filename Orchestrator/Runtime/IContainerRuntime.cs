@@ -97,6 +97,9 @@ public sealed record RuntimeTask(
     string Name,
     ContainerSpec Container)
 {
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    public string Namespace { get; init; } = "";
+
     public ResourceLimits Limits { get; init; } = new();
 
     /// <summary>Ports of the host that the runtime binds for it. Empty for a task with networks.</summary>

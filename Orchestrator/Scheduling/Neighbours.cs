@@ -12,22 +12,31 @@ internal sealed class Neighbours
 {
     private readonly StateSnapshot _state;
     private readonly CandidateTable _table;
-    private readonly AffinityIndex _affinities;
+    private readonly Dictionary<string, AffinityIndex> _affinities = new(StringComparer.Ordinal);
 
     public Neighbours(StateSnapshot state, CandidateTable table)
     {
         (_state, _table) = (state, table);
-        _affinities = new AffinityIndex(state, table, Placed);
     }
 
     public RunPlacements Placed { get; } = new();
 
-    public GroupAffinities AffinitiesOf(SchedulingRequest request) => _affinities.For(request);
+    public GroupAffinities AffinitiesOf(SchedulingRequest request) => IndexOf(request).For(request);
 
     public GroupDependencies DependenciesOf(SchedulingRequest request) =>
         SharedTasks.Of(request, _state, _table, Placed);
 
     /// <summary>Services without whose tasks on a node a group cannot go there, or stay there.</summary>
     public IReadOnlySet<ServiceId> NeededBy(SchedulingRequest request) =>
-        SharedTasks.WithAllThatTheyNeed(request.Dependencies, _affinities.NeededBy(request), _state);
+        SharedTasks.WithAllThatTheyNeed(
+            request.Dependencies, IndexOf(request).NeededBy(request), _state.In(request.Spec.Namespace));
+
+    /// <summary>Affinities match only within the request's namespace.</summary>
+    private AffinityIndex IndexOf(SchedulingRequest request)
+    {
+        var space = request.Spec.Namespace;
+        if (!_affinities.TryGetValue(space, out var index))
+            _affinities.Add(space, index = new AffinityIndex(_state.In(space), _table, Placed));
+        return index;
+    }
 }

@@ -30,13 +30,16 @@ internal sealed class SchedulingRequest
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         Needs = OptionRules.RequiredAbilities(spec, state.Service(service)?.Spec ?? spec)
+            | (spec.Namespace.Length > 0 || Networks.Any(static one => !one.SharedWith.IsEmpty)
+                ? AgentAbilities.Teams : 0)
             | (spec.Template.Container.NamesFiles ? AgentAbilities.TaskFiles : 0)
             | (spec.Template.Container.NoNewPrivileges ? AgentAbilities.NoNewPrivileges : 0)
             | (TemplateExpander.HasConditions(spec.Template.Container) ? AgentAbilities.Conditions : 0);
         Dependencies = Model.Dependencies.Of(spec);
         Strategy = ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
-            !NodeNetworks.Has(attachment.Network) && state.Network(new(attachment.Network)) is null)?.Network;
+            !NodeNetworks.Has(attachment.Network)
+                && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
     }
 
     /// <summary>Of the service's newest template.</summary>
@@ -92,7 +95,7 @@ internal sealed class SchedulingRequest
         }
     }
 
-    /// <summary>Id of a network that was removed since the tasks were made; null when all are there.</summary>
+    /// <summary>Id of a network that was removed or unshared since the tasks were made; null for none.</summary>
     public string? LostNetwork { get; }
 
     /// <summary>Its node must understand what it is told of networks, also where they are the node's own.</summary>

@@ -46,7 +46,7 @@ public static class Claim
     private static string Use(string network, ServiceId service) => $"{OnNetwork(new(network))}{service.Value}";
 
     internal static IEnumerable<string> Of(IStoreObject value) =>
-        value is INamespaced { Namespace.Length: > 0 } or IRoleHolder
+        value is INamespaced { Namespace.Length: > 0 } or IRoleHolder or SwarmNetwork { SharedWith.IsEmpty: false }
             ? OfResources(value).Concat(OfAccess(value))
             : OfResources(value);
 
@@ -55,6 +55,8 @@ public static class Claim
         var owner = $"{(int)Change.TableOf(value)}/{value.Key}";
         if (value is INamespaced { Namespace: { Length: > 0 } space })
             yield return OnNamespace(space) + owner;
+        foreach (var other in (value as SwarmNetwork)?.SharedWith ?? [])
+            yield return OnNamespace(Namespaces.FromStored(other)) + owner;
         foreach (var binding in (value as IRoleHolder)?.RoleBindings ?? [])
         {
             yield return OnRole(binding.Role) + owner;

@@ -41,7 +41,9 @@ internal static class EventRules
         var details = old is null || next is null || describeUpdate is null
             ? StringMap.Empty
             : describeUpdate(old, next);
-        batch.Add(change.Table, action, change.Key, details.Add("name", (next ?? old) is { } value ? name(value) : ""));
+        var value = next ?? old;
+            batch.Add(change.Table, action, change.Key,
+                details.Add("name", value is null ? "" : name(value)).In((value as INamespaced)?.Namespace ?? ""));
     });
 
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
@@ -59,20 +61,22 @@ internal static class EventRules
     {
         var (old, next) = (batch.Before.Volumes.GetValueOrDefault(change.Key), (Volume?)change.Value);
         var volume = (next ?? old)!;
-        var attributes = StringMap.Empty.Add("name", volume.Name).Add("node", volume.Hostname);
+        var name = volume.PlainName;
+        var attributes = StringMap.Empty.Add("name", name).Add("node", volume.Hostname).In(volume.Namespace);
         if (old is null || next is null)
-            batch.Add(Table.Volumes, old is null ? "create" : "remove", volume.Name, attributes);
+            batch.Add(Table.Volumes, old is null ? "create" : "remove", name, attributes);
         else if (old.IsStale != next.IsStale)
-            batch.Add(Table.Volumes, "update", volume.Name, attributes.Add("stale", next.IsStale ? "true" : "false"));
+            batch.Add(Table.Volumes, "update", name, attributes.Add("stale", next.IsStale ? "true" : "false"));
         if (next is { Warning.Length: > 0 } && next.Warning != old?.Warning)
-            batch.Add(Table.Volumes, "warning", volume.Name, attributes.Add("message", next.Warning));
+            batch.Add(Table.Volumes, "warning", name, attributes.Add("message", next.Warning));
     }
 
     private static Attributes OfTask(ServiceTask task, StateSnapshot state)
     {
         var attributes = StringMap.Empty
             .Add("name", state.NameOf(task))
-            .Add("service", state.SpecOf(task).Name);
+            .Add("service", state.SpecOf(task).Name)
+            .In(state.SpecOf(task).Namespace);
         if (task.NodeId is { } id)
             attributes = attributes.Add("node", state.Node(id)?.Description.Hostname ?? id.Value);
         if (task.Status.Container?.ExitCode is { } code)
@@ -100,6 +104,9 @@ internal static class EventRules
             attributes = attributes.Add($"{name}.old", old);
         return next.Length > 0 ? attributes.Add($"{name}.new", next) : attributes;
     }
+
+    private static Attributes In(this Attributes attributes, string space) =>
+        space.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, space);
 
     private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -8,12 +8,25 @@ namespace Orchestrator.Store;
 /// <summary>
 /// The whole state at one log index. Immutable: read it from any thread, without locks, for as long as you like.
 /// </summary>
+/// <remarks>
+/// <see cref="In"/> gives the view of one namespace, whose tables, lookups and task lists omit all other namespaces.
+/// Claims, node usage and events are the same in every view.
+/// </remarks>
 public sealed class StateSnapshot
 {
     private static readonly ImmutableArray<object> EmptyTables =
         [.. StoredKinds.ByTable.Select(kind => kind.EmptyTable)];
 
+    private StateSnapshot? _unscoped;
+    private Func<IStoreObject, bool>? _isVisible;
+
     public static StateSnapshot Empty { get; } = new();
+
+    /// <summary>The stored name of this view's namespace; null for the whole state.</summary>
+    public string? Scope { get; private set; }
+
+    /// <summary>The whole state, for decisions about what namespaces compete for: nodes, subnets and ports.</summary>
+    public StateSnapshot Unscoped => _unscoped ?? this;
 
     /// <summary>The log index this state stands for.</summary>
     public ulong Index { get; internal init; }
@@ -32,32 +45,34 @@ public sealed class StateSnapshot
     /// <summary>By id, as the other tables; in ordinal order.</summary>
     public SortedMap<Node> Nodes => (SortedMap<Node>)Tables[(int)Table.Nodes];
 
-    public SortedMap<Service> Services => (SortedMap<Service>)Tables[(int)Table.Services];
+    public SortedMap<Service> Services => Visible((SortedMap<Service>)Tables[(int)Table.Services]);
 
     /// <summary>By <see cref="ServiceRevision.KeyOf"/>.</summary>
-    public SortedMap<ServiceRevision> Revisions => (SortedMap<ServiceRevision>)Tables[(int)Table.Revisions];
+    public SortedMap<ServiceRevision> Revisions => Visible((SortedMap<ServiceRevision>)Tables[(int)Table.Revisions]);
 
-    public TaskMap Tasks => (TaskMap)Tables[(int)Table.Tasks];
+    public TaskMap Tasks => Visible((TaskMap)Tables[(int)Table.Tasks]);
 
-    public SortedMap<SwarmNetwork> Networks => (SortedMap<SwarmNetwork>)Tables[(int)Table.Networks];
+    public SortedMap<SwarmNetwork> Networks => Visible((SortedMap<SwarmNetwork>)Tables[(int)Table.Networks]);
 
-    public SortedMap<AttachedContainer> Containers => (SortedMap<AttachedContainer>)Tables[(int)Table.Containers];
+    public SortedMap<AttachedContainer> Containers =>
+        Visible((SortedMap<AttachedContainer>)Tables[(int)Table.Containers]);
 
-    public SortedMap<Secret> Secrets => (SortedMap<Secret>)Tables[(int)Table.Secrets];
+    public SortedMap<Secret> Secrets => Visible((SortedMap<Secret>)Tables[(int)Table.Secrets]);
 
-    public SortedMap<Config> Configs => (SortedMap<Config>)Tables[(int)Table.Configs];
+    public SortedMap<Config> Configs => Visible((SortedMap<Config>)Tables[(int)Table.Configs]);
 
     public SortedMap<PageToken> PageTokens => (SortedMap<PageToken>)Tables[(int)Table.PageTokens];
 
     /// <summary>Addresses outside that are told of events.</summary>
     public SortedMap<Hook> Hooks => (SortedMap<Hook>)Tables[(int)Table.Hooks];
 
-    public SortedMap<ServiceHook> ServiceHooks => (SortedMap<ServiceHook>)Tables[(int)Table.ServiceHooks];
+    public SortedMap<ServiceHook> ServiceHooks =>
+        Visible((SortedMap<ServiceHook>)Tables[(int)Table.ServiceHooks]);
 
     /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
-    public SortedMap<Volume> Volumes => (SortedMap<Volume>)Tables[(int)Table.Volumes];
+    public SortedMap<Volume> Volumes => Visible((SortedMap<Volume>)Tables[(int)Table.Volumes]);
 
-    /// <summary>By service name.</summary>
+    /// <summary>By qualified service name.</summary>
     public SortedMap<PlacementRecord> Placements => (SortedMap<PlacementRecord>)Tables[(int)Table.Placements];
 
     public SortedMap<StandaloneContainer> Standalones =>
@@ -96,6 +111,17 @@ public sealed class StateSnapshot
 
     public SilenceLimits SilenceLimits => SilenceLimits.Of(Cluster?.Spec, Nodes.Count);
 
+    /// <summary>The view of one namespace. It takes constant time.</summary>
+    /// <param name="space">as stored</param>
+    public StateSnapshot In(string space)
+    {
+        if (space == Scope)
+            return this;
+        var view = (StateSnapshot)MemberwiseClone();
+        (view._unscoped, view.Scope, view._isVisible) = (Unscoped, space, view.IsVisible);
+        return view;
+    }
+
     public Node? Node(NodeId id) => Nodes.GetValueOrDefault(id.Value);
 
     public Service? Service(ServiceId id) => Services.GetValueOrDefault(id.Value);
@@ -105,7 +131,8 @@ public sealed class StateSnapshot
     /// <summary>The service of this exact name, ignoring case.</summary>
     public Service? ServiceNamed(string name) => Named(StoredKinds.Services, name);
 
-    /// <summary>The service that another one's spec means: by its name, or else by its whole id.</summary>
+    /// <summary>The service that a spec means, by name or whole id. Call it on the view of the spec's namespace.
+    /// </summary>
     public Service? ServiceMeant(string nameOrId) => ServiceNamed(nameOrId) ?? Service(new ServiceId(nameOrId));
 
     public SwarmNetwork? Network(NetworkId id) => Networks.GetValueOrDefault(id.Value);
@@ -133,14 +160,16 @@ public sealed class StateSnapshot
 
     /// <summary>
     /// Those on which the service and its tasks have addresses of ours: what it names, else <c>ingress</c> when ports
-    /// are published on every node. None for tasks that share the network of others.
+    /// are published on every node, or when the engine's default bridge would connect the tasks to another namespace.
+    /// None for tasks that share the network of others.
     /// </summary>
     public ImmutableArray<SwarmNetwork> NetworksOf(ServiceSpec spec)
     {
         var named = spec.Template.Networks;
         var publishes = spec.Endpoint is { Ports.IsEmpty: false } endpoint
             && endpoint.Ports.Any(static port => port.Mode == PublishMode.Ingress);
-        if ((named.IsEmpty && !publishes) || Networks.IsEmpty
+        var needsIngress = publishes || (named.IsEmpty && spec.Namespace.Length > 0);
+        if ((named.IsEmpty && !needsIngress) || Networks.IsEmpty
             || Dependencies.Of(spec).Any(static dependency => dependency.Network))
             return [];
         ImmutableArray<SwarmNetwork> overlays =
@@ -148,7 +177,7 @@ public sealed class StateSnapshot
             .. named.Select(attachment => Network(new NetworkId(attachment.Network)))
                 .OfType<SwarmNetwork>().Where(static network => network.Subnet.Length > 0),
         ];
-        return overlays.IsEmpty && publishes && IngressNetwork is { } ingress ? [ingress] : overlays;
+        return overlays.IsEmpty && needsIngress && IngressNetwork is { } ingress ? [ingress] : overlays;
     }
 
     public ServiceRevision? Revision(ServiceId service, ulong number) =>
@@ -158,12 +187,13 @@ public sealed class StateSnapshot
     public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ContentOf(service).Revisions.All;
 
     /// <summary>Ids of services that have revisions, gone ones included: revisions go last.</summary>
-    public IEnumerable<string> ServicesWithHistory => ByService.Keys;
+    public IEnumerable<string> ServicesWithHistory =>
+        Scope is null ? ByService.Keys : ByService.Keys.Where(id => IsOwn(new ServiceId(id)));
 
     /// <summary>The spec a task was made from. It is there as long as the task is.</summary>
     public ServiceSpec SpecOf(ServiceTask task)
     {
-        var revision = Revision(task.ServiceId, task.Revision);
+        var revision = Unscoped.Revision(task.ServiceId, task.Revision);
         Invariant.Require(revision is not null, "a task's revision is kept as long as the task");
         return revision.Spec;
     }
@@ -183,9 +213,10 @@ public sealed class StateSnapshot
 
     /// <summary>The tasks placed on the node, whatever their state.</summary>
     public TaskMap TasksOn(NodeId node) =>
-        ByNode.GetValueOrDefault(node.Value, TaskMap.Empty);
+        Visible(ByNode.GetValueOrDefault(node.Value, TaskMap.Empty));
 
-    public IEnumerable<Volume> VolumesOn(NodeId node) => VolumesByNode.GetValueOrDefault(node.Value)?.Values ?? [];
+    public IEnumerable<Volume> VolumesOn(NodeId node) =>
+        Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values;
 
     /// <summary>The tasks that hold resources, and share network or volumes of that one.</summary>
     public TaskMap SharersOf(TaskId task) => Sharers.GetValueOrDefault(task.Value, TaskMap.Empty);
@@ -193,7 +224,7 @@ public sealed class StateSnapshot
     /// <summary>
     /// Tasks that wait for a node: without one, wanted, and not ended. Those of a service come together.
     /// </summary>
-    public IEnumerable<ServiceTask> UnplacedTasks => Unplaced.Values;
+    public IEnumerable<ServiceTask> UnplacedTasks => Visible(Unplaced).Values;
 
     public bool HasUnplacedTasks => !Unplaced.IsEmpty;
 
@@ -214,16 +245,46 @@ public sealed class StateSnapshot
 
     /// <summary>The objects of a kind, by key.</summary>
     internal SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
-        (SortedMap<T>)Tables[(int)kind.Table];
+        Visible((SortedMap<T>)Tables[(int)kind.Table]);
 
-    /// <summary>The object with this <see cref="IStoreObject.UniqueName"/>, ignoring case.</summary>
-    internal T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject =>
-        Names.TryGetValue(NameKey(kind.Table, name), out var key) ? All(kind)[key] : null;
+    /// <summary>The object with this <see cref="IStoreObject.UniqueName"/> or name in the view, ignoring case.
+    /// </summary>
+    internal T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject
+    {
+        var unique = Scope is not null && typeof(T).IsAssignableTo(typeof(INamespaced))
+            ? Namespaces.Qualify(Scope, name)
+            : name;
+        if (Names.TryGetValue(NameKey(kind.Table, unique), out var key))
+            return All(kind).GetValueOrDefault(key);
+        // Shared networks are indexed under their owner's namespace.
+        return Scope is not null && kind.Table == Table.Networks
+            ? Networks.Values.FirstOrDefault(one => one.Spec.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) as T
+            : null;
+    }
 
     internal static string NameKey(Table table, string name) => $"{(int)table}/{name.ToLowerInvariant()}";
 
     internal static string UnplacedKey(ServiceTask task) => $"{task.ServiceId.Value}/{task.Key}";
 
-    private ServiceContent ContentOf(ServiceId service) =>
-        ByService.GetValueOrDefault(service.Value, ServiceContent.None);
+    private ServiceContent ContentOf(ServiceId service) => Scope is null || IsOwn(service)
+        ? ByService.GetValueOrDefault(service.Value, ServiceContent.None)
+        : ServiceContent.None;
+
+    private SortedMap<T> Visible<T>(SortedMap<T> rows) where T : class, IStoreObject =>
+        _isVisible is null ? rows : rows.Filtered(_isVisible);
+
+    private bool IsVisible(IStoreObject value) => value switch
+    {
+        ServiceTask task => IsOwn(task.ServiceId),
+        ServiceRevision revision => revision.Spec.Namespace == Scope,
+        ServiceHook hook => IsOwn(hook.ServiceId),
+        SwarmNetwork network => network.IsVisibleIn(Scope!),
+        AttachedContainer container => (Unscoped.Network(container.Address.Network)?.Namespace ?? "") == Scope,
+        INamespaced owned => owned.Namespace == Scope,
+        _ => true,
+    };
+
+    /// <summary>By its revisions, which outlive a removed service as long as its tasks and webhooks do.</summary>
+    private bool IsOwn(ServiceId service) =>
+        ByService.GetValueOrDefault(service.Value)?.Revisions.All is [var first, ..] && first.Spec.Namespace == Scope;
 }

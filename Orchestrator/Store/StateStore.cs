@@ -30,9 +30,9 @@ public sealed class StateStore : IStateMachine
     }
 
     /// <summary>The state that the transaction would make of this one; nothing is stored.</summary>
-    /// <returns>null when it would be refused</returns>
+    /// <returns>the whole state, even of a namespace's view; null when it would be refused</returns>
     public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Refusal? refusal) =>
-        After(state, state.Index + 1, transaction, out refusal);
+        After(state.Unscoped, state.Index + 1, transaction, out refusal);
 
     internal Applied Apply(ulong index, Transaction transaction)
     {

@@ -27,9 +27,10 @@ internal static class PlacementRecords
             if (!spec.Template.Container.Mounts.Any(VolumeMounts.MayHoldUntrackedData))
                 continue;
             rows ??= new(StringComparer.Ordinal);
-            rows[spec.Name] = With(task, rows.GetValueOrDefault(spec.Name)
-                ?? state.Placements.GetValueOrDefault(spec.Name)
-                ?? new PlacementRecord { ServiceName = spec.Name, Meta = ObjectMeta.New(now) });
+            var name = Namespaces.Qualify(spec.Namespace, spec.Name);
+            rows[name] = With(task, rows.GetValueOrDefault(name)
+                ?? state.Placements.GetValueOrDefault(name)
+                ?? new PlacementRecord { ServiceName = name, Meta = ObjectMeta.New(now) });
         }
         return rows is null ? [] : Changes(state, rows, now);
     }

@@ -6,7 +6,7 @@ using Orchestrator.Store;
 namespace Orchestrator.Allocation.Volumes;
 
 /// <summary>A task's mount of a named volume.</summary>
-/// <param name="Name">with templates expanded</param>
+/// <param name="Name">as <see cref="Volume.Name"/></param>
 internal sealed record VolumeMount(string Name, Mount Mount)
 {
     /// <summary>The cluster tracks it on this node. An existing volume decides: engines ignore new options.</summary>
@@ -33,7 +33,9 @@ internal static class VolumeMounts
         [
             .. spec.Template.Container.Mounts.Where(IsNamed)
                 .Select(mount => new VolumeMount(Expand(mount.Source, context), mount))
-                .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)),
+                .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)
+                    && EngineNames.ProblemOf(spec.Namespace, mount.Name) is null)
+                .Select(mount => mount with { Name = EngineNames.Of(spec.Namespace, mount.Name) }),
         ];
     }
 

@@ -49,7 +49,8 @@ internal static class VolumeProgress
         {
             var remaining = source.Slots.Remove(slot);
             var isReplaced = source.IsBound
-                && remaining.All(other => state.ServiceNamed(other[..other.LastIndexOf('.')]) is null);
+                && remaining.All(
+                    other => state.In(source.Namespace).ServiceNamed(other[..other.LastIndexOf('.')]) is null);
             draft.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
             target = target with { IsPerNode = target.IsPerNode && !isReplaced };
         }

@@ -46,6 +46,12 @@ public sealed record NetworkDto
     [JsonIgnore(Condition = Never)]
     public IReadOnlyDictionary<string, string>? Labels { get; set; }
 
+    /// <summary>The other namespaces that may use it; shown only in its own.</summary>
+    public IReadOnlyList<string>? SharedWith { get; set; }
+
+    /// <summary>The namespace that it belongs to; shown only in the others.</summary>
+    public string? SharedBy { get; set; }
+
     /// <summary>Nodes that have tasks on it.</summary>
     public IReadOnlyList<PeerDto>? Peers { get; set; }
 

@@ -60,7 +60,7 @@ internal static class NetworkDiagnosis
             ? null
             : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses",
                 string.Create(CultureInfo.InvariantCulture,
-                    $"services and tasks use {used} of the {all} addresses of network {network.Spec.Name}"),
+                    $"services and tasks use {used} of the {all} addresses of network {network.UniqueName}"),
                 percent < FullPercent ? "its services will soon be unable to start new tasks"
                     : "its services cannot start new tasks",
                 NetworkGrowth.RemedyFor(state, network));
@@ -76,7 +76,7 @@ internal static class NetworkDiagnosis
                let conflicts = routes.Where(route => route.Key.Overlaps(subnet)).ToArray()
                where conflicts.Length > 0
                select new Finding(Severity.Warn, "addresses",
-                   $"subnet {subnet} of network {network.Spec.Name} overlaps the route to {conflicts[0].Key} on "
+                   $"subnet {subnet} of network {network.UniqueName} overlaps the route to {conflicts[0].Key} on "
                    + Names([.. conflicts[0].DistinctBy(node => node.Id)]),
                    "tasks on this network may not reach machines that have addresses in that subnet",
                    "remove the network and create it again, without --subnet or with another one");
@@ -108,7 +108,7 @@ internal static class NetworkDiagnosis
         if (encrypted.Length > 0 && open.Length > 0)
             yield return new Finding(Severity.Error, "encryption",
                 $"{OpenNodes.Describe(open)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
-                    ", ", encrypted.Take(MostNamed).Select(network => network.Spec.Name))} must be encrypted",
+                    ", ", encrypted.Take(MostNamed).Select(network => network.UniqueName))} must be encrypted",
                 "tasks on such a network wait until every node can encrypt", OpenNodes.Remedy);
     }
 

@@ -65,7 +65,7 @@ internal sealed class EventEndpoints(ApiContext context)
         await writer.BeginAsync();
         try
         {
-            await foreach (var events in EventStream.FollowAsync(manager.Store, place, stop.Token))
+            await foreach (var events in EventStream.FollowAsync(manager, place, stop.Token))
                 await writer.WriteAsync(buffer =>
                 {
                     foreach (var one in events.Where(one => IsWithin(one, since, until) && filter.Fits(one)))

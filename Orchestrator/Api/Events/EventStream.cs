@@ -18,12 +18,12 @@ internal static class EventStream
     /// time from which on there are all.
     /// </summary>
     public static async IAsyncEnumerable<IReadOnlyList<EventDto>> FollowAsync(
-        StateStore store, EventPlace place, [EnumeratorCancellation] CancellationToken ct)
+        ManagerContext manager, EventPlace place, [EnumeratorCancellation] CancellationToken ct)
     {
-        await foreach (var change in store.WatchAsync(0, ct))
+        await foreach (var change in manager.Store.WatchAsync(0, ct))
         {
             var log = change.Snapshot.Events;
-            List<EventDto> next = [.. log.Behind(place).Select(Write)];
+            List<EventDto> next = [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace)).Select(Write)];
             if (log.Forgotten.IsBehind(place))
                 next.Insert(0, Gap(log.ForgottenAt));
             place = EventPlace.Behind(change.Snapshot.Index);
@@ -43,6 +43,9 @@ internal static class EventStream
         Attributes = StringMap.Empty.Add("message", string.Create(CultureInfo.InvariantCulture,
             $"events until {from.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} are no longer retained")),
     }, place: null);
+
+    private static bool IsVisible(ClusterEvent one, string space) => one.Type == StoredKinds.Nodes.Name
+        || one.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space;
 
     private static EventDto Write(string type, string action, DateTimeOffset at, EventActorDto actor, string? place) =>
         new()

@@ -10,7 +10,7 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Api.Events;
 
-/// <summary>The whole cluster as server-sent events: how it is, and then each change.</summary>
+/// <summary>The nodes and the caller's namespace as server-sent events: how it is, and then each change.</summary>
 internal sealed class WatchEndpoint(ApiContext context)
 {
     /// <summary>What happens within this time comes together.</summary>
@@ -45,14 +45,20 @@ internal sealed class WatchEndpoint(ApiContext context)
                     await WriteAsync(http, ": \n\n"u8.ToArray(), manager.Time);
                 continue;
             }
-            var now = change?.Snapshot ?? state;
-            IReadOnlyCollection<ChangedKey> keys = change is null ? []
-                : change.Keys ?? StateDifference.Between(state, now);
+            var now = change?.Snapshot.In(manager.Namespace) ?? state;
+            IReadOnlyCollection<ChangedKey> keys = change is null ? [] :
+            [
+                .. (change.Keys ?? StateDifference.Between(state.Unscoped, now.Unscoped))
+                    .Where(key => Has(state, key) || Has(now, key)),
+            ];
             await SendAsync(http, WatchMapper.Between(
                 state, now, keys, Mapper(now, next), isOther, manager.Time.GetUtcNow()), manager.Time);
             (state, group, silent) = (now, next, 0);
         }
     }
+
+    private static bool Has(StateSnapshot state, ChangedKey key) =>
+        StoredKinds.Of(key.Table).Find(state, key.Key) is not null;
 
     private NodeMapper Mapper(StateSnapshot state, GroupStatus group) =>
         new(context.TlsInfo.Write(state.Cluster), group);

@@ -33,13 +33,17 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         routes.MapPost(Root + "/prune", PruneAsync).Requires(Verb.Prune, "image");
     }
 
+    /// <summary>Pushed images belong to no namespace. A caller bound to one sees the tags that it uses.</summary>
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager(http).Store.Current;
+        var manager = context.RequireManager(http);
+        var seesAll = manager.Caller.Has(new Permission(Verb.Read, "image"), Namespaces.All);
+        var state = seesAll ? manager.State.Unscoped : manager.State;
         var needed = ImageCatalog.Needed(state).Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
         IReadOnlyList<PushedImageDto> images =
         [
             .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
+               where seesAll || tag.Any(copy => needed.Contains(PushedReference.InEngine(copy.Image.Reference)))
                let latest = ImageCatalog.Latest(state, tag)
                from version in tag.GroupBy(copy => copy.Name.Digest)
                let isLatest = version.Key == latest?.Name.Digest
@@ -66,7 +70,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         if (request.Layers is not { Count: <= ImageConfig.MaxLayers } layers
             || !layers.All(layer => layer is not null && ImageName.IsDigest(layer)))
             throw ApiException.Bad($"Layers: expected at most {ImageConfig.MaxLayers} digests");
-        var state = manager.Store.Current;
+        var state = manager.State;
         var platform = new ImagePlatform(request.Platform?.Architecture ?? "", request.Platform?.Os ?? "", "");
         var probe = new ImageStreamRequest
         {
@@ -90,11 +94,11 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
         LongBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
-        var node = Lookups.Node(manager.Store.Current, http.Argument("node"));
+        var node = Lookups.Node(manager.State, http.Argument("node"));
         if (http.Number("tagged-at", "millisecond") is not { } time
             || time == 0 || time > (ulong)manager.Time.GetUtcNow().AddYears(100).ToUnixTimeMilliseconds())
             throw ApiException.Bad("tagged-at: expected the value TaggedAt of the plan");
-        var import = ImageCatalog.ImportRequest(manager.Store.Current, name, (long)time);
+        var import = ImageCatalog.ImportRequest(manager.State, name, (long)time);
         var reply = ImageCatalog.SkipReason(node) is { } reason
             ? new ImageReply { Error = reason }
             : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
@@ -114,7 +118,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
             throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
         var tag = PushedReference.TagOf(name);
-        var nodes = ImageCatalog.Copies(manager.Store.Current).Where(IsTagged).Select(copy => copy.Node)
+        var nodes = ImageCatalog.Copies(manager.State).Where(IsTagged).Select(copy => copy.Node)
             .DistinctBy(node => node.Id).ToList();
         if (nodes.Count == 0)
             throw ApiException.Missing($"no pushed image has the tag {tag}");
@@ -134,12 +138,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = new ImageStreamRequest { Operation = ImageOperation.Prune, MinAge = MinAge(http) };
-        var awaiting = ImageCatalog.AwaitingDeployment(manager.Store.Current);
+        var awaiting = ImageCatalog.AwaitingDeployment(manager.State);
         var results = await OnEachAsync(
-            Select(manager.Store.Current, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
+            Select(manager.State, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
             async (node, ct) =>
             {
-                var needed = ImageCatalog.Needed(manager.Store.Current).AddRange(awaiting);
+                var needed = ImageCatalog.Needed(manager.State).AddRange(awaiting);
                 var reply = await NodesOf(manager).PruneAsync(node.Id, request, needed, ct);
                 return await AfterReportAsync(
                     manager, node.Id, reply,

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
+using Orchestrator.Model;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Info;
@@ -44,7 +45,11 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
     private async Task InfoAsync(HttpContext http)
     {
         var own = InfoMapper.Write(context, time.GetUtcNow());
-        if (EngineOfTask(http) is not { } engine)
+        // The engine's counts include the containers and images of all namespaces.
+        var isClusterWide = Caller.Of(http).Has(new Permission(Verb.Read, "info"), Namespaces.All);
+        if (!isClusterWide)
+            own = own with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
+        if (!isClusterWide || EngineOfTask(http) is not { } engine)
         {
             await Respond.JsonAsync(http, own, WireJson.Default.InfoDto);
             return;

@@ -8,7 +8,7 @@ namespace Orchestrator.Api.Metrics;
 /// <param name="Wanted">null for a job: it comes to an end, and then nothing is missing</param>
 /// <param name="Running">as <paramref name="Wanted"/></param>
 /// <param name="Failures">in a row, of the task that has most</param>
-internal sealed record ServiceCount(string Name, long? Wanted, long? Running, long Failures)
+internal sealed record ServiceCount(ServiceSpec Spec, long? Wanted, long? Running, long Failures)
 {
     public required ImmutableArray<KeyValuePair<TaskState, int>> ByState { get; init; }
 }
@@ -38,7 +38,7 @@ internal sealed class ServiceCounts
                 failures = Math.Max(failures, task.Restart?.Failures ?? 0);
         }
         var status = service.Spec.Mode.IsJob ? null : ServiceMapper.Status(state, service);
-        return new ServiceCount(service.Spec.Name, (long?)status?.DesiredTasks, (long?)status?.RunningTasks, failures)
+        return new ServiceCount(service.Spec, (long?)status?.DesiredTasks, (long?)status?.RunningTasks, failures)
         {
             ByState = [.. byState],
         };

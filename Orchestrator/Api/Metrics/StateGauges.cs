@@ -75,19 +75,25 @@ internal static class StateGauges
             Label("role", node.Spec.Role.Word())));
 
     private static IEnumerable<Measurement<long>> TasksByState(ServiceCount service) => service.ByState.Select(count =>
-        new Measurement<long>(count.Value, Label("service", service.Name), Label("state", count.Key.Word())));
+        new Measurement<long>(count.Value, [.. LabelsOf(service.Spec), Label("state", count.Key.Word())]));
 
     private static IEnumerable<Measurement<long>> OfEach(
         ImmutableArray<ServiceCount> services, Func<ServiceCount, long?> read) =>
         from service in services
         let count = read(service)
         where count is not null
-        select new Measurement<long>(count.Value, Label("service", service.Name));
+        select new Measurement<long>(count.Value, LabelsOf(service.Spec));
 
     private static IEnumerable<Measurement<long>> Updates(StateSnapshot state) =>
         from service in state.Services.Values
         let update = service.UpdateStatus
         where update is not null
         select new Measurement<long>(
-            1, Label("service", service.Spec.Name), Label("state", update.State.Word()));
+            1, [.. LabelsOf(service.Spec), Label("state", update.State.Word())]);
+
+    private static KeyValuePair<string, object?>[] LabelsOf(ServiceSpec spec) => LabelsOf(spec.Namespace, spec.Name);
+
+    /// <summary>The series of the default namespace have no <c>namespace</c> label.</summary>
+    public static KeyValuePair<string, object?>[] LabelsOf(string space, string service) =>
+        space.Length == 0 ? [Label("service", service)] : [Label("namespace", space), Label("service", service)];
 }

@@ -44,6 +44,7 @@ internal sealed class TaskGauges
         foreach (var task in _last)
             if (read(task.Stats) is { } value)
                 yield return new Measurement<T>(
-                    value, Label("service", task.ServiceName), Label("task", task.TaskName), node);
+                    value,
+                    [.. StateGauges.LabelsOf(task.Namespace, task.ServiceName), Label("task", task.TaskName), node]);
     }
 }

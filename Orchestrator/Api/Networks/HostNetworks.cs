@@ -16,7 +16,7 @@ internal static class HostNetworks
     /// <summary>A worker shows only those of the cluster's networks that it has.</summary>
     public static async Task ListAsync(HttpContext http, ApiContext context, NodeEngine engine)
     {
-        var state = context.Manager?.Store.Current;
+        var state = context.ManagerFor(http)?.State;
         var listed = (await engine.GetAsync("/networks", http.RequestAborted, http.Version())).Items()
             .Where(network => state is null || EngineNetwork.Read(network).ClusterId.Length == 0)
             .Select(network => ToClient(network, context.Node).Deserialize(WireJson.Default.NetworkDto)!);
@@ -40,8 +40,9 @@ internal static class HostNetworks
     {
         var (body, ct) = (await JsonTree.ReadAsync(http), http.RequestAborted);
         var container = await ContainerLocator.FindAsync(context.Engines.For(http), body.Text("Container"), ct);
+        var manager = context.ManagerFor(http);
         var network = await NetworkIds.ToEngineAsync(
-            container.Engine, context.Manager?.Store.Current, http.RouteText("id"), context.Time, ct);
+            container.Engine, manager?.State.In(manager.Namespace), http.RouteText("id"), context.Time, ct);
         body.Set("Container", container.Id);
         (body.Field("EndpointConfig") as JsonObject)?.Remove("NetworkID");
         await container.Engine.ForwardAsync(http, $"/networks/{Uri.EscapeDataString(network)}/{action}", body);

@@ -9,6 +9,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Networks;
 
@@ -26,6 +27,10 @@ internal sealed class NetworkEndpoints(ApiContext context)
             .Requires(Verb.Update, "network");
         routes.MapPost("/networks/{id}/disconnect", http => HostNetworks.AttachAsync(http, context, "disconnect"))
             .Requires(Verb.Update, "network");
+        routes.MapPost("/swarmnet/v1/networks/{id}/share", http => ShareAsync(http, NetworkSharing.Share))
+            .Requires(Verb.Update, "network");
+        routes.MapPost("/swarmnet/v1/networks/{id}/unshare", http => ShareAsync(http, NetworkSharing.Unshare))
+            .Requires(Verb.Update, "network");
     }
 
     /// <summary>Those of the cluster are known to managers.</summary>
@@ -36,8 +41,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
             await HostNetworks.ListAsync(http, context, host);
             return;
         }
-        var local = context.Node.Networks is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
-        IReadOnlyList<NetworkDto> list = [.. NetworkList.Find(context.Manager?.Store.Current, local, http)];
+        var local = LocalNetworks(http) is { } engine ? await engine.ListAsync(http.RequestAborted) : [];
+        IReadOnlyList<NetworkDto> list = [.. NetworkList.Find(context.ManagerFor(http)?.State, local, http)];
         await Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNetworkDto);
     }
 
@@ -45,25 +50,25 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
         // A client asks for a predefined network in the swarm's scope before it attaches a service to it.
-        if (HostEngine(http) is { } host && !IsInCluster(name)
+        if (HostEngine(http) is { } host && !IsInCluster(http, name)
             && (context.Manager is null || scope != PredefinedNetworks.SwarmScope))
         {
             await HostNetworks.InspectAsync(http, context, host);
             return;
         }
         var network = PredefinedNetworks.Find(name, scope)
-            ?? (scope is "" or PredefinedNetworks.LocalScope ? await FindLocalAsync(name, http.RequestAborted) : null)
+            ?? (scope is "" or PredefinedNetworks.LocalScope ? await FindLocalAsync(http, name) : null)
             ?? OfCluster(http, name, scope);
         await Respond.JsonAsync(http, network, WireJson.Default.NetworkDto);
     }
 
     /// <summary>One that this node's engine has of its own, unless the cluster has one of that name.</summary>
-    private async Task<NetworkDto?> FindLocalAsync(string text, CancellationToken ct)
+    private async Task<NetworkDto?> FindLocalAsync(HttpContext http, string text)
     {
-        if (context.Node.Networks is not { } engine
-            || (context.Manager is { } manager && Lookups.HasNetwork(manager.State, text)))
+        if (LocalNetworks(http) is not { } engine
+            || (context.ManagerFor(http) is { } manager && Lookups.HasNetwork(manager.State, text)))
             return null;
-        return (await engine.ListAsync(ct)).FirstOrDefault(network => network.Name == text
+        return (await engine.ListAsync(http.RequestAborted)).FirstOrDefault(network => network.Name == text
             || (text.Length >= PredefinedNetworks.ShortId && network.Id.StartsWith(text, StringComparison.Ordinal)));
     }
 
@@ -79,17 +84,20 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
+        if (NetworkMapper.IsOfOneEngine(network))
+            NetworkPrivileges.RequireEngine(Caller.Of(http));
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
             throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
                 + "or use an overlay network");
-        if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network) && !IsInCluster(network.Name ?? ""))
+        if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network)
+            && !IsInCluster(http, network.Name ?? ""))
         {
             await host.ForwardAsync(
                 http, body: JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto));
             return;
         }
         var created = context.Node.Networks is { } engine && NetworkMapper.IsOfOneEngine(network)
-            ? await CreateLocalAsync(engine, network, http.RequestAborted)
+            ? await CreateLocalAsync(http, engine, network)
             : await CreateAsync(http, network);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
@@ -125,10 +133,10 @@ internal sealed class NetworkEndpoints(ApiContext context)
     }
 
     private Task<NetworkCreateResponseDto> CreateLocalAsync(
-        ILocalNetworks engine, NetworkCreateDto network, CancellationToken ct) =>
-        context.Manager is { } manager && Lookups.HasNetwork(manager.State, network.Name ?? "")
+        HttpContext http, ILocalNetworks engine, NetworkCreateDto network) =>
+        context.ManagerFor(http) is { } manager && Lookups.HasNetwork(manager.State, network.Name ?? "")
             ? throw ApiException.Conflict($"network with name {network.Name} already exists")
-            : engine.CreateAsync(network, ct);
+            : engine.CreateAsync(network, http.RequestAborted);
 
     private async Task RemoveAsync(HttpContext http)
     {
@@ -137,16 +145,26 @@ internal sealed class NetworkEndpoints(ApiContext context)
             throw new ApiException(
                 StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed",
                 ErrorCodes.PredefinedNetwork);
-        if (HostEngine(http) is { } host && !IsInCluster(name) && !await IsClusterCopyAsync(host, name, http))
+        if (HostEngine(http) is { } host && !IsInCluster(http, name) && !await IsClusterCopyAsync(host, name, http))
         {
             await host.ForwardAsync(http);
             return;
         }
-        if (await FindLocalAsync(name, http.RequestAborted) is { } local)
+        if (await FindLocalAsync(http, name) is { } local)
             await context.Node.Networks!.RemoveAsync(local.Id, http.RequestAborted);
         else
             await NetworkWrites.RemoveAsync(context.RequireManager(http), name, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    private Task ShareAsync(
+        HttpContext http, Func<StateSnapshot, string, IReadOnlyList<string>, IEnumerable<Change>> decide)
+    {
+        var manager = context.RequireManager(http);
+        string[] names = [.. http.Request.Query["namespace"].OfType<string>()];
+        return manager.UntilAcceptedAsync(
+            state => decide(state.In(manager.Namespace), http.RouteText("id"), names), http.RequestAborted)
+            .ThenEmptyAsync(http);
     }
 
     private async Task PruneAsync(HttpContext http)
@@ -166,9 +184,16 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     /// <summary>This host's engine, if the request addresses it rather than the cluster as a whole.</summary>
     private NodeEngine? HostEngine(HttpContext http) =>
-        context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
+        MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
 
-    private bool IsInCluster(string name) => NetworkIds.InCluster(context.Manager?.Store.Current, name) is not null;
+    private ILocalNetworks? LocalNetworks(HttpContext http) => MayUseEngine(http) ? context.Node.Networks : null;
+
+    private static bool MayUseEngine(HttpContext http) => HttpMethods.IsGet(http.Request.Method)
+        ? NetworkPrivileges.MayReadEngine(Caller.Of(http))
+        : NetworkPrivileges.MayChangeEngine(Caller.Of(http));
+
+    private bool IsInCluster(HttpContext http, string name) =>
+        NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;
 
     private static async Task<bool> IsClusterCopyAsync(NodeEngine engine, string name, HttpContext http) =>
         (await engine.ListNetworksAsync(http.RequestAborted)).Any(

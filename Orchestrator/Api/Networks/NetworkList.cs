@@ -23,7 +23,7 @@ internal static class NetworkList
         var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
         var predefined = own.ToLookup(network => NodeNetworks.Has(network.Name));
         return predefined[true]
-            .Concat(state?.Networks.Values.Select(NetworkMapper.Write) ?? [])
+            .Concat(state?.Networks.Values.Select(network => NetworkMapper.Write(network, state.Scope)) ?? [])
             .Concat(predefined[false])
             .Where(network =>
                 Fits(names, network.Name)

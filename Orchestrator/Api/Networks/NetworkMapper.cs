@@ -5,6 +5,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Networks;
@@ -40,7 +41,19 @@ internal static class NetworkMapper
         };
     }
 
-    public static NetworkDto Write(SwarmNetwork network) => new()
+    /// <param name="reader">the stored name of the namespace that sees the result; null for the network's own</param>
+    public static NetworkDto Write(SwarmNetwork network, string? reader)
+    {
+        var dto = Write(network);
+        if (reader is null || reader == network.Namespace)
+            dto.SharedWith = Wire.ListOrNull(network.SharedWith, Namespaces.FromStored);
+        else // with the stack's label, removing a stack of that name would try to remove the network
+            (dto.SharedBy, dto.Labels) =
+                (Namespaces.FromStored(network.Namespace), network.Spec.Labels.Remove(StackLabels.Namespace));
+        return dto;
+    }
+
+    private static NetworkDto Write(SwarmNetwork network) => new()
     {
         Name = network.Spec.Name,
         Id = network.Id.Value,
@@ -74,7 +87,7 @@ internal static class NetworkMapper
     public static NetworkDto Write(StateSnapshot state, SwarmNetwork network, NodeId? here, bool verbose)
     {
         var users = NetworkUsers.Of(state, network.Id);
-        var dto = Write(network);
+        var dto = Write(network, state.Scope);
         dto.Containers = Containers(state, network, users, here);
         dto.Peers = Wire.ListOrNull(Nodes(state, users), node => new PeerDto
         {

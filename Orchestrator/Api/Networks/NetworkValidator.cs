@@ -20,6 +20,8 @@ internal static class NetworkValidator
             throw ApiException.Conflict(
                 $"network with name {spec.Name} already exists: it is predefined on every node");
         SpecValidator.Name(spec.Name);
+        if (EngineNames.ProblemOf("", spec.Name) is { } problem)
+            throw ApiException.Bad($"Name: {problem}");
         Texts.Labels("Labels", spec.Labels);
         Texts.Labels("Options", spec.Options);
         Driver(spec);

@@ -20,10 +20,12 @@ internal static class NetworkWrites
     public static async Task<NetworkId> CreateAsync(ManagerContext manager, NetworkSpec spec, CancellationToken ct)
     {
         NetworkValidator.Check(spec);
+        NetworkPrivileges.RequireToCreate(manager.Caller, spec);
         ClusterLevel.Require(manager, Formats.Networks, "networks");
         var network = new SwarmNetwork
         {
             Id = NetworkId.From(manager.Ids.Next()), Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Spec = spec,
+            Namespace = manager.Namespace,
         };
         await manager.UntilAcceptedAsync(state =>
         {
@@ -38,12 +40,14 @@ internal static class NetworkWrites
 
     public static async Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct)
     {
-        var id = Lookups.Network(manager.State, name).Id;
+        var network = Lookups.Network(manager.State, name);
+        NetworkPrivileges.RequireToRemove(manager.Caller, network);
+        var id = network.Id;
         await TasksStopAsync(manager, id, ct);
         await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
 
-    /// <summary>Removes networks that nobody uses; that of published ports stays.</summary>
+    /// <summary>Removes networks that nobody uses; the ingress network and shared ones stay.</summary>
     /// <param name="mayGo">which of them</param>
     /// <returns>their names</returns>
     public static async Task<ImmutableArray<string>> PruneAsync(
@@ -55,7 +59,8 @@ internal static class NetworkWrites
         return [.. unused.Select(network => network.Spec.Name)];
 
         IEnumerable<SwarmNetwork> Unused(StateSnapshot state) => state.Networks.Values.Where(
-            network => !network.Spec.Ingress && mayGo(network) && !NetworkUsers.Any(state, network.Id));
+            network => network is { Spec.Ingress: false, SharedWith.IsEmpty: true }
+                && network.Namespace == manager.Namespace && mayGo(network) && !NetworkUsers.Any(state, network.Id));
     }
 
     private static void RequireFree(StateSnapshot state, NetworkSpec spec)
@@ -71,7 +76,7 @@ internal static class NetworkWrites
     /// <summary>Completes when no task that is to stop holds the network, or when waiting is of no use.</summary>
     private static async Task TasksStopAsync(ManagerContext manager, NetworkId network, CancellationToken ct)
     {
-        if (!IsStopping(manager.State, network))
+        if (!IsStopping(manager.State.Unscoped, network))
             return;
         using var patience = new CancellationTokenSource(Patience, manager.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, ct);
@@ -106,6 +111,8 @@ internal static class NetworkWrites
     /// </summary>
     private static IEnumerable<Change> Removal(StateSnapshot state, SwarmNetwork network)
     {
+        if (IsUsedElsewhere(state.Unscoped, network))
+            throw ApiException.Bad($"network {network.Spec.Name} is in use in another namespace", ErrorCodes.InUse);
         if (network.Spec.Ingress
             && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publishes)
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
@@ -130,6 +137,16 @@ internal static class NetworkWrites
         {
             Addresses = [.. task.Addresses.Where(address => address.Network != network.Id)],
         })).Append(Change.Delete(network));
+    }
+
+    private static bool IsUsedElsewhere(StateSnapshot state, SwarmNetwork network)
+    {
+        var users = NetworkUsers.Of(state, network.Id);
+        return users.Tasks.Select(state.SpecOf)
+            .Concat(state.Services.Values.Select(service => service.Spec).Where(spec => network.Spec.Ingress
+                && state.NetworksOf(spec).Any(used => used.Id == network.Id)))
+            .Concat(users.Services.Select(service => service.Spec))
+            .Any(spec => spec.Namespace != network.Namespace);
     }
 
     private static string Name(Service service) => $"{service.Spec.Name} ({service.Id})";

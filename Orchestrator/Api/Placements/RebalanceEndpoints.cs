@@ -27,7 +27,7 @@ internal sealed class RebalanceEndpoints(ApiContext context)
             throw ApiException.Bad($"MaxMoves: {most} is not a number from 1 to {MostMoves}");
         var rebalancing = new RebalanceWrites(manager, request.Services ?? [], most);
         var plan = request.DryRun == true
-            ? rebalancing.Plan(manager.Store.Current)
+            ? rebalancing.Plan(manager.State)
             : await rebalancing.BeginAsync(http.RequestAborted);
         await Respond.JsonAsync(http, RebalanceMapper.Write(plan), WireJson.Default.RebalanceDto);
     }

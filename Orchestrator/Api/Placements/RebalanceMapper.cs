@@ -14,7 +14,7 @@ internal static class RebalanceMapper
         LeftAlone =
         [
             .. plan.LeftAlone.Take(MostLeftAlone).Select(
-                left => new LeftAloneDto { Service = left.Service.Spec.Name, Why = left.Why }),
+                left => new LeftAloneDto { Service = left.Service.UniqueName!, Why = left.Why }),
         ],
         UnderWay = plan.UnderWay,
     };
@@ -22,7 +22,7 @@ internal static class RebalanceMapper
     private static MoveDto Write(TaskMove move) => new()
     {
         Task = move.Task.Id.Value,
-        Service = move.Service.Spec.Name,
+        Service = move.Service.UniqueName!,
         Slot = move.Task.Slot,
         From = move.From.Description.Hostname,
         To = move.To.Description.Hostname,

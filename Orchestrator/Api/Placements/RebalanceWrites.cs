@@ -10,7 +10,8 @@ internal sealed class RebalanceWrites(ManagerContext manager, IReadOnlyList<stri
 {
     public RebalancePlan Plan(StateSnapshot state)
     {
-        var named = services.Select(name => Lookups.Service(state, name ?? "")).DistinctBy(service => service.Id);
+        var named = services.Select(name => Lookups.Service(state.In(manager.Namespace), name ?? ""))
+            .DistinctBy(service => service.Id);
         var scope = services.Count == 0
             ? new RebalanceScope(state.Services.Values, maxMoves, WithLocalData: false)
             : new RebalanceScope(named, maxMoves, WithLocalData: true);
@@ -20,7 +21,7 @@ internal sealed class RebalanceWrites(ManagerContext manager, IReadOnlyList<stri
     /// <returns>what was begun</returns>
     public async Task<RebalancePlan> BeginAsync(CancellationToken ct)
     {
-        var plan = Plan(manager.Store.Current);
+        var plan = Plan(manager.State);
         if (plan.Moves.IsEmpty)
             return plan;
         await manager.UntilAcceptedAsync(state =>

@@ -15,7 +15,7 @@ internal static class TaskFileWrites
     {
         TaskFileValidator.Check(kind, file);
         ClusterLevel.Require(manager, Formats.Secrets, $"{kind.Name}s");
-        var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+        var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
         return manager.UntilAcceptedAsync(state => FileVersions.Of(state, created).Any()
             ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")
             : [Change.Create(created)], ct);

@@ -41,6 +41,7 @@ internal static class ServiceWrites
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
             spec = spec with { Name = ServiceNames.Of(id.Value) };
+        spec = spec with { Namespace = manager.Namespace };
         SpecValidator.Check(spec);
         spec = ImageCatalog.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
         RequireLevel(manager, spec);
@@ -79,15 +80,25 @@ internal static class ServiceWrites
     /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
     private static Service Connected(StateSnapshot state, Service service, out ImmutableArray<Change> growth)
     {
+        RequireOwnVolumes(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
         return ServiceClaims.TryAllocateGrowing(state, service, out var connected, out growth, out var problem)
             ? connected
             : throw AllocationError(problem, PublishedPorts.FindConflict(state, service));
     }
 
+    /// <summary>The agent checks the names again after it has expanded their templates.</summary>
+    private static void RequireOwnVolumes(Service service)
+    {
+        foreach (var mount in service.Spec.Template.Container.Mounts.Where(mount => mount.Type == MountType.Volume))
+            if (!ContainerValidator.HasTemplate(mount.Source)
+                && EngineNames.ProblemOf(service.Namespace, mount.Source) is { } problem)
+                throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
+    }
+
     /// <remarks>The UDP data port is an invalid value, not a conflict: released clients exit with 1 for it.</remarks>
     private static ApiException AllocationError(string problem, PortConflict? conflict) =>
-        conflict is not (null or { Owner: null, Port.Protocol: PortProtocol.Udp }) && conflict.Message == problem
+        conflict is { IsDataPort: false } && conflict.Message == problem
             ? new(400, problem, ErrorCodes.InUse) { ConflictsWith = conflict.Owner is { } name ? [name] : null }
             : ApiException.Bad(problem);
 
@@ -195,7 +206,8 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = ImageCatalog.Pin(state, spec, old.Spec);
-        return old with { Spec = JobSchedule.WithMeaning(spec, old.Spec) with { Name = name } };
+        spec = JobSchedule.WithMeaning(spec, old.Spec);
+        return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
     private static IEnumerable<Change> Following(

@@ -1,9 +1,12 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Tasks;
@@ -18,11 +21,25 @@ internal sealed class TaskEndpoints(ApiContext context)
 
     private Task ListAsync(HttpContext http)
     {
-        var state = context.RequireManager(http).State;
+        var manager = context.RequireManager(http);
+        var state = IsOfWholeNode(http, manager.Caller) ? manager.State.Unscoped : manager.State;
         var mapper = new TaskMapper(state);
-        IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(mapper.Write)];
+        IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(task =>
+        {
+            var (dto, spec) = (mapper.Write(task), state.SpecOf(task));
+            if (spec.Namespace != manager.Namespace)
+                dto.Labels = StringMap.Empty.AddRange(dto.Labels ?? StringMap.Empty)
+                    .Add(LabelNames.Service, Namespaces.Qualify(spec.Namespace, spec.Name));
+            return dto;
+        })];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskDto);
     }
+
+    /// <summary>Before draining a node, a cluster-wide caller must see all that runs there.</summary>
+    private static bool IsOfWholeNode(HttpContext http, Caller caller) =>
+        caller.Namespace == Namespaces.Default && NamespacePrefix.Selected(http) is null
+        && caller.Has(new Permission(Verb.Read, "task"), Namespaces.All)
+        && ListFilters.Unchecked(http) is var filters && filters["node"].Count > 0 && filters["service"].Count == 0;
 
     private Task InspectAsync(HttpContext http)
     {

@@ -29,22 +29,24 @@ internal static class VolumeDiagnosis
         foreach (var volume in state.Volumes.Values.Where(volume => view.UsersOf(volume).Any()))
         {
             var (node, copy) = (state.Node(volume.NodeId), view.Describe(volume));
-            var orReset = $"or start with an empty volume: swarmnet volume reset {volume.Name}";
+            var name = Namespaces.Qualify(volume.Namespace, volume.PlainName);
+            var argument = volume.PlainName + (volume.Namespace.Length > 0 ? $" --namespace {volume.Namespace}" : "");
+            var orReset = $"or start with an empty volume: swarmnet volume reset {argument}";
             if (view.IsMissing(volume))
-                yield return new(Severity.Error, Check, $"volume {volume.Name} is missing on node {copy.Node}",
+                yield return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
                     $"task {copy.UsedBy[0]} does not start without it",
-                    $"restore it and run swarmnet volume reset --node {copy.Node} {volume.Name}, {orReset}");
+                    $"restore it and run swarmnet volume reset --node {copy.Node} {argument}, {orReset}");
             else if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty)
                 yield return new(
-                    Severity.Warn, Check, $"volume {volume.Name} is on node {copy.Node}, which is {copy.NodeState}",
+                    Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                     $"task {copy.UsedBy[0]} is waiting for that node", $"make the node available again, {orReset}");
             else if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
-                yield return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {volume.Name}",
+                yield return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
                     "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
             else if (volume.IsBound && UnknownCopy(state, volume.Name) is { } other)
-                yield return new(Severity.Warn, Check, $"node {other} has an unused volume named {volume.Name}",
+                yield return new(Severity.Warn, Check, $"node {other} has an unused volume named {name}",
                     $"tasks use the one on node {copy.Node}, which may be older after a restore or an upgrade",
-                    $"delete it with docker volume rm, or use it: swarmnet volume reset --node {other} {volume.Name}");
+                    $"delete it with docker volume rm, or use it: swarmnet volume reset --node {other} {argument}");
         }
     }
 }

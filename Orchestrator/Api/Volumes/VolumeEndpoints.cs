@@ -38,7 +38,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task InspectAsync(HttpContext http)
     {
-        var (state, name) = (RequireManager(http).State, http.RouteText("name"));
+        var manager = RequireManager(http);
+        var (state, name) = (manager.State, EngineNameOf(http, manager));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
             .FirstOrDefault() ?? throw VolumeView.NotFound(name);
         return Respond.JsonAsync(http, volume, VolumeJson.Wire.ClusterVolumeDto);
@@ -49,11 +50,16 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var manager = RequireManager(http);
         await manager.UntilAcceptedAsync(
             state => decide(
-                new VolumeWrites(state, http.RouteText("name"), manager.Ids.Next(), manager.Time.GetUtcNow()),
+                new VolumeWrites(state, EngineNameOf(http, manager), manager.Ids.Next(), manager.Time.GetUtcNow()),
                 NodeOf(http, state)),
             http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
+
+    private static string EngineNameOf(HttpContext http, ManagerContext manager) =>
+        EngineNames.ProblemOf(manager.Namespace, http.RouteText("name")) is { } problem
+            ? throw ApiException.Bad(problem)
+            : EngineNames.Of(manager.Namespace, http.RouteText("name"));
 
     private ManagerContext RequireManager(HttpContext http)
     {

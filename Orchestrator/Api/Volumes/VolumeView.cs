@@ -18,7 +18,8 @@ internal sealed class VolumeView(StateSnapshot state)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
         select (Name: name, Task: task)).ToLookup(use => (use.Name, use.Task.NodeId), use => use.Task);
 
-    public static ApiException NotFound(string name) => ApiException.Missing($"volume {name} not found");
+    public static ApiException NotFound(string name) =>
+        ApiException.Missing($"volume {EngineNames.Plain(name)} not found");
 
     /// <summary>Tasks that use the copy, or wait for it.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
@@ -39,7 +40,7 @@ internal sealed class VolumeView(StateSnapshot state)
     public IEnumerable<ClusterVolumeDto> Describe(IEnumerable<Volume> volumes) =>
         volumes.GroupBy(volume => volume.Name).Select(copies => new ClusterVolumeDto
         {
-            Name = copies.Key,
+            Name = EngineNames.Plain(copies.Key),
             Node = copies.FirstOrDefault(copy => copy.IsBound)?.Hostname ?? "",
             Copies =
             [

@@ -14,6 +14,7 @@ internal static class VolumeWarnings
     {
         if (spec.Template.Container.Mounts.IsEmpty)
             yield break;
+        spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
         foreach (var anonymous in spec.Template.Container.Mounts.Where(mount => old is null
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
@@ -23,15 +24,15 @@ internal static class VolumeWarnings
             var previous = old?.Spec.Template.Container.Mounts.FirstOrDefault(
                 other => other.Type == MountType.Volume && other.Source == mount.Source);
             if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
-                yield return VolumeDrivers.OptionsIgnored(name, where);
+                yield return VolumeDrivers.OptionsIgnored(EngineNames.Plain(name), where);
             if (previous is null && ExcludedCopy(state, spec, name) is { } host)
-                yield return $"volume {name} is on node {host}, which the service's constraints exclude: its tasks "
-                    + "cannot use that data";
+                yield return $"volume {EngineNames.Plain(name)} is on node {host}, which the service's constraints "
+                    + "exclude: its tasks cannot use that data";
             if (VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount)
                 && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous))
                 && !ServiceOptions.VolumeFailover.Of(spec))
-                yield return SharedByReplicas(state, name);
+                yield return SharedByReplicas(state, name, EngineNames.Plain(name));
         }
     }
 
@@ -62,8 +63,8 @@ internal static class VolumeWarnings
             : nodes.FirstOrDefault()?.Description.Hostname;
     }
 
-    private static string SharedByReplicas(StateSnapshot state, string name) =>
-        (state.Volumes.StartingWith($"{name}/").FirstOrDefault(row => row.Value.IsBound).Value is { } bound
+    private static string SharedByReplicas(StateSnapshot state, string key, string name) =>
+        (state.Volumes.StartingWith($"{key}/").FirstOrDefault(row => row.Value.IsBound).Value is { } bound
             && !VolumeFailover.IsClusterDefault(state)
                 ? $"volume {name} is on node {bound.Hostname}: all replicas run there and write to the same files"
                 : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies")

@@ -6,9 +6,11 @@ using Orchestrator.Store;
 namespace Orchestrator.Api.Volumes;
 
 /// <summary>Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; one instance a decision.</summary>
+/// <param name="name">as <see cref="Volume.Name"/></param>
 /// <param name="requestId">unique</param>
 internal sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
+    private readonly string _shown = EngineNames.Plain(name);
     private readonly VolumeView _view = new(state);
     private readonly VolumeDraft _draft = new(state, now);
 
@@ -20,7 +22,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             .Where(copy => (node is null || copy.NodeId == node.Id) && (copy.IsStale || !onlyStale)).ToArray();
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
-                $"volume {name} has no such copy: see swarmnet volume ls");
+                $"volume {_shown} has no such copy: see swarmnet volume ls");
         RequireNone(copies.SelectMany(_view.UsersOf));
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             if (state.Node(copy.NodeId) is not { } host)
@@ -28,7 +30,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
                 _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
             else
-                throw ApiException.Conflict($"volume {name} is on node {copy.Hostname}, which cannot remove volumes: "
+                throw ApiException.Conflict($"volume {_shown} is on node {copy.Hostname}, which cannot remove volumes: "
                     + "it needs this version of swarmnet and the Docker runtime");
         return _draft.Changes;
     }
@@ -61,10 +63,11 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             // An active copy that exists but counts as missing has just been restored by hand.
             .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
-            throw ApiException.Missing($"volume {name} has no copy {chosen} on node {node.Description.Hostname}");
+            throw ApiException.Missing($"volume {_shown} has no copy {chosen} on node {node.Description.Hostname}");
         if (target is not { Removal.Length: 0 })
-            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {name}: create it there "
-                + "with docker volume create, and copy the data into it first");
+            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {_shown}: create it "
+                + "there with docker volume create" + (name == _shown ? "" : $" {name}")
+                + ", and copy the data into it first");
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
         var replaced = (isBound ? active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty)
@@ -102,12 +105,12 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <summary>Tasks that were placed for these copies must not continue, even if their node returns.</summary>
     private IEnumerable<Change> Evictions(Volume[] copies) => copies.SelectMany(_view.UsersOf)
         .Where(task => task.Status.State.HoldsResources())
-        .Select(task => Change.Update(task.Evicted(new Eviction { Reason = $"volume {name} was reset", At = now })));
+        .Select(task => Change.Update(task.Evicted(new Eviction { Reason = $"volume {_shown} was reset", At = now })));
 
     private void RequireNone(IEnumerable<ServiceTask> users)
     {
         if (_view.NamesOf(users) is [var first, .. var others])
-            throw ApiException.Conflict($"volume {name} is in use by task {first}"
+            throw ApiException.Conflict($"volume {_shown} is in use by task {first}"
                 + (others.Length > 0 ? $" and {others.Length} more" : "")
                 + ": remove the service or scale it to 0 first", ErrorCodes.InUse);
     }

@@ -26,7 +26,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         IReadOnlyList<HookDto> list =
-            [.. context.RequireManager(http).Store.Current.Hooks.Values.Select(WebhookMapper.Write)];
+            [.. context.RequireManager(http).State.Hooks.Values.Select(WebhookMapper.Write)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListHookDto);
     }
 
@@ -36,7 +36,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
         var made = string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
         var id = HookId.From(manager.Ids.Next());
-        var hook = WebhookMapper.Read(spec with { Secret = made ?? spec.Secret }, id, manager.Store.Current);
+        var hook = WebhookMapper.Read(spec with { Secret = made ?? spec.Secret }, id, manager.State);
         await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, new HookCreateResponseDto { Id = id.Value, Secret = made },
@@ -68,5 +68,5 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager(http).Store.Current, http.RouteText("id"));
+    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager(http).State, http.RouteText("id"));
 }

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Security.Access;
@@ -22,9 +23,13 @@ internal sealed class WebhookAuthenticator(ApiContext context) : IAuthenticator
         var manager = context.RequireManager(http);
         if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, http.RequestAborted))
             throw ApiException.Unavailable("the cluster currently has no leader: try again");
-        var hook = DeployWebhookWrites.Find(manager.Store.Current, secret) ?? throw DeployWebhookHandler.NotFound();
+        var state = manager.Store.Current;
+        var hook = DeployWebhookWrites.Find(state, secret) ?? throw DeployWebhookHandler.NotFound();
         http.Features.Set(hook);
-        return new Caller($"deploy webhook {hook.Id}", AccessRole.DeployWebhook);
+        return new Caller($"deploy webhook {hook.Id}", AccessRole.DeployWebhook)
+        {
+            Namespace = Namespaces.FromStored(state.Service(hook.ServiceId)!.Namespace),
+        };
     }
 
     public Task DenyAsync(HttpContext http, Caller caller) => throw DeployWebhookHandler.NotFound();

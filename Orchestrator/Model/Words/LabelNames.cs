@@ -28,6 +28,9 @@ public static class LabelNames
     public const string RestartNotBefore = "swarmnet.restart.not-before";
     public const string RestartReplaces = "swarmnet.restart.replaces";
 
+    /// <summary><c>NAMESPACE/SERVICE</c>, of a task of another namespace in the list of a node's tasks.</summary>
+    public const string Service = "swarmnet.service";
+
     /// <summary>From 1, of a job's task.</summary>
     public const string Slot = "swarmnet.slot";
 
@@ -37,6 +40,9 @@ public static class LabelNames
     public const string ClusterId = "swarmnet.cluster.id";
 
     public const string TaskId = "swarmnet.task.id";
+
+    /// <summary>The namespace of a task. Always set, so that neither a spec nor an image can supply it.</summary>
+    public const string Namespace = "swarmnet.namespace";
 
     /// <summary>The id of the record of a container that <c>docker run</c> placed through a manager.</summary>
     public const string StandaloneId = "swarmnet.standalone.id";
@@ -68,5 +74,6 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
+        Namespace, Service,
     ];
 }

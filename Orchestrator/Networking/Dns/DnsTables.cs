@@ -12,10 +12,13 @@ internal static class DnsTables
     {
         var carried = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
+        var shared = new SharedNetworkNames(table, view);
         foreach (var network in carried.Values)
             table.Networks[network.Number] = new NamedNetwork
             {
-                Name = network.Name.ToLowerInvariant(), Internal = network.Internal, Names = NamesOn(network, view),
+                Name = network.Name.ToLowerInvariant(),
+                Internal = network.Internal,
+                Names = network.IsShared ? shared.QualifiedOn(network) : NamesOn(network, view, space: null),
             };
 
         // Older managers do not send these settings.
@@ -28,21 +31,23 @@ internal static class DnsTables
                 {
                     Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
                 }),
-                stack: "", prepared[task.Task]);
+                stack: "", space: null, task.IsGuest, prepared[task.Task]);
 
         // The managers' rows come last: a task that has ended is still among the joining, and its address is reused.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
             AddAsker(
                 task.Addresses, view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "",
+                task.Namespace, task.IsGuest,
                 prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
         return table;
 
-        void AddAsker(IEnumerable<NetworkAddress> addresses, string stack, DnsClient? client)
+        void AddAsker(
+            IEnumerable<NetworkAddress> addresses, string stack, string? space, bool isGuest, DnsClient? client)
         {
             var on = addresses.Where(address => carried.ContainsKey(address.Network)).ToArray();
             var numbers = on.Select(address => carried[address.Network])
                 .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
-                .Select(network => network.Number).ToArray();
+                .Select(network => shared.NumberOf(network, isGuest ? network.Namespace : space)).ToArray();
             foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
             {
                 table.Askers[text] = numbers;
@@ -60,7 +65,8 @@ internal static class DnsTables
             ? null
             : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isGuest, isGuest);
 
-    private static Dictionary<string, NamedAddresses> NamesOn(RoutedNetwork network, NetworkView view)
+    /// <param name="space">only the names of this namespace; null for all</param>
+    internal static Dictionary<string, NamedAddresses> NamesOn(RoutedNetwork network, NetworkView view, string? space)
     {
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
 
@@ -68,6 +74,7 @@ internal static class DnsTables
         if (network.Ingress)
             return names;
         var tasks = view.Tasks.Values
+            .Where(task => space is null || space == (task.IsGuest ? network.Namespace : task.Namespace))
             .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
             .Where(pair => pair.Address is not null)
             .ToArray();
@@ -81,7 +88,7 @@ internal static class DnsTables
 
         var idle = new List<(string Name, NetworkAddress Address)>();
         var byService = tasks.ToLookup(pair => pair.Task.Service);
-        foreach (var service in view.Services.Values)
+        foreach (var service in view.Services.Values.Where(service => space is null || space == service.Namespace))
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
             {
                 var own = byService[service.Id]

@@ -17,6 +17,10 @@ namespace Orchestrator.Networking.Firewall;
 /// are link-local. So <c>alias</c> moves the destination to the end of Docker's default subnet just before iptables'
 /// <c>FORWARD</c> chain, and <c>unalias</c> restores it just after. Routing and conntrack never see the alias.
 /// </para>
+/// <para>
+/// A task must not send a frame of the routers' own VXLAN network, which would enter any cluster network. The chain
+/// <c>frames</c> recognizes one by its header, whatever the port.
+/// </para>
 /// </remarks>
 internal static class HostRules
 {
@@ -24,6 +28,12 @@ internal static class HostRules
 
     private static readonly ImmutableArray<string> Sets =
         ["set ports", "map at4", "map at6", "set single4", "set single6", "set except4", "set except6"];
+
+    /// <summary>Engines before 28 let forwarded traffic reach the unpublished ports on their default bridge.</summary>
+    private const string CloseBridge = """
+        add rule inet swarmnet onward iifname "sn0" oifname "docker0" ct state new ct status & dnat == 0 reject
+
+        """;
 
     private const string Chains = """
         table inet swarmnet {
@@ -65,7 +75,18 @@ internal static class HostRules
           chain unalias { type filter hook forward priority filter + 1;
             oifname "sn0" ip daddr 172.17.255.0/24 ip daddr set ip daddr & 0.0.0.255 | 169.254.77.0
           }
-          chain leave { type nat hook postrouting priority srcnat;
+          chain frames {
+                iifname { "sn0", "docker0" } @th,64,64 0x0800000000736e00 drop
+            }
+            chain inward {
+                type filter hook input priority filter - 2;
+                meta l4proto udp jump frames
+            }
+            chain onward {
+                type filter hook forward priority filter - 2;
+                meta l4proto udp oifname != "docker0" jump frames
+            }
+            chain leave { type nat hook postrouting priority srcnat;
             oifname "sn0" fib saddr type local masquerade
             iifname "sn0" masquerade
           }
@@ -76,10 +97,14 @@ internal static class HostRules
     /// <param name="everywhere">ports that lead to the router whatever address of the host is asked</param>
     /// <param name="single">ports of single addresses</param>
     /// <param name="excepted">addresses at which a program of the host keeps a port</param>
+    /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
     internal static string Text(
-        IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted)
+        IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted,
+        bool hasNamespaces = false)
     {
         var text = new StringBuilder("add table inet swarmnet\nflush table inet swarmnet\n").Append(Chains);
+        if (hasNamespaces)
+            text.Append(CloseBridge);
         foreach (var set in Sets)
             text.Append($"flush {set.Replace(" ", " inet swarmnet ")}\n");
         Add("ports", everywhere.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));

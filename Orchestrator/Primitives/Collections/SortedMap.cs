@@ -11,19 +11,23 @@ namespace Orchestrator.Primitives.Collections;
 public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
 {
     private readonly Page<T>? _root;
+    private readonly int _count;
+    private readonly Func<T, bool>? _filter;
 
-    internal SortedMap(Page<T>? root, int count)
+    internal SortedMap(Page<T>? root, int count, Func<T, bool>? filter = null)
     {
         _root = root;
-        Count = count;
+        _count = count;
+        _filter = filter;
     }
 
     [SuppressMessage("Design", "CA1000", Justification = "as the immutable collections have it")]
     public static SortedMap<T> Empty { get; } = new(null, 0);
 
-    public int Count { get; }
+    /// <summary>Takes linear time on a <see cref="Filtered"/> view.</summary>
+    public int Count => _filter is null ? _count : Values.Count();
 
-    public bool IsEmpty => Count == 0;
+    public bool IsEmpty => _filter is null ? _count == 0 : !Values.Any();
 
     public IEnumerable<string> Keys
     {
@@ -31,7 +35,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         {
             foreach (var leaf in Leaves())
                 for (var i = 0; i < leaf.Slots.Count; i++)
-                    yield return leaf.Slots.Items[i].Key;
+                    if (Shows(leaf.Slots.Items[i].Value))
+                        yield return leaf.Slots.Items[i].Key;
         }
     }
 
@@ -41,18 +46,28 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         {
             foreach (var leaf in Leaves())
                 for (var i = 0; i < leaf.Slots.Count; i++)
-                    yield return leaf.Slots.Items[i].Value;
+                    if (Shows(leaf.Slots.Items[i].Value))
+                        yield return leaf.Slots.Items[i].Value;
         }
     }
 
-    internal Page<T>? Root => _root;
+    internal Page<T>? Root =>
+        _filter is null ? _root : throw new InvariantException("a filtered view cannot be compared or changed");
 
     /// <exception cref="KeyNotFoundException">it is not there</exception>
     public T this[string key] =>
         TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
 
-    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) =>
-        TryFind(_root, new SortKey(key), out value);
+    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value)
+    {
+        if (TryFind(_root, new SortKey(key), out value) && Shows(value))
+            return true;
+        value = default;
+        return false;
+    }
+
+    /// <summary>A read-only view without the values that the filter rejects. It copies nothing.</summary>
+    public SortedMap<T> Filtered(Func<T, bool> filter) => new(Root, _count, filter);
 
     public bool ContainsKey(string key) => TryGetValue(key, out _);
 
@@ -83,7 +98,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
             {
                 if (!slots.Items[i].Key.StartsWith(prefix, StringComparison.Ordinal))
                     yield break;
-                yield return KeyValuePair.Create(slots.Items[i].Key, slots.Items[i].Value);
+                if (Shows(slots.Items[i].Value))
+                    yield return KeyValuePair.Create(slots.Items[i].Key, slots.Items[i].Value);
             }
             isFirst = false;
         }
@@ -93,7 +109,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     {
         foreach (var leaf in Leaves())
             for (var i = 0; i < leaf.Slots.Count; i++)
-                yield return KeyValuePair.Create(leaf.Slots.Items[i].Key, leaf.Slots.Items[i].Value);
+                if (Shows(leaf.Slots.Items[i].Value))
+                    yield return KeyValuePair.Create(leaf.Slots.Items[i].Key, leaf.Slots.Items[i].Value);
     }
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
@@ -110,6 +127,8 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         value = default;
         return false;
     }
+
+    private bool Shows(T value) => _filter is null || _filter(value);
 
     private IEnumerable<Leaf<T>> Leaves() => _root switch
     {

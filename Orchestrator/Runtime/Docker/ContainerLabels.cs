@@ -19,6 +19,7 @@ internal static class ContainerLabels
         labels[Docker + "service.name"] = task.ServiceName;
         labels[LabelNames.ClusterId] = task.ClusterId.Value;
         labels[LabelNames.TaskId] = task.TaskId.Value;
+        labels[LabelNames.Namespace] = Namespaces.FromStored(task.Namespace);
         labels.Remove(LabelNames.Tty);
         labels.Remove(LabelNames.Joins);
         if (task.Container.Tty)
@@ -31,6 +32,10 @@ internal static class ContainerLabels
         Find(labels, LabelNames.ClusterId) == cluster.Value && Find(labels, LabelNames.TaskId) is { Length: > 0 } task
             ? new TaskId(task)
             : null;
+
+    /// <summary>Containers of earlier versions, and those that are not tasks, count as the default one's.</summary>
+    public static string NamespaceOf(IDictionary<string, string>? labels) =>
+        Find(labels, LabelNames.Namespace) ?? Namespaces.Default;
 
     public static string? Find(IDictionary<string, string>? labels, string name) =>
         labels is not null && labels.TryGetValue(name, out var value) ? value : null;

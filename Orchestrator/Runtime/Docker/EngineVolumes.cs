@@ -55,7 +55,8 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             if (await FindAsync(volume.EngineName, ct) is var found && !volume.Matches(found))
                 throw new RuntimeException(
                     RuntimeFailure.NotYet,
-                    $"volume {volume.EngineName} was {(found is null ? "deleted" : "deleted and created again")} on "
+                    $"volume {EngineNames.Plain(volume.EngineName)} was "
+                    + $"{(found is null ? "deleted" : "deleted and created again")} on "
                     + $"this node: restore its data, then run swarmnet volume reset --node {task.NodeId} "
                     + $"{volume.Name}; or start with an empty volume: swarmnet volume reset {volume.Name}");
     }
@@ -67,7 +68,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             if (mount is { Source.Length: > 0, Volume.Driver: { } driver }
                 && VolumeDrivers.Fingerprint(driver) is var wanted and not 0
                 && await FindAsync(mount.Source, ct) is { } found && found.Fingerprint != wanted)
-                task.Notify(VolumeDrivers.OptionsIgnored(mount.Source, "on this node"));
+                task.Notify(VolumeDrivers.OptionsIgnored(EngineNames.Plain(mount.Source), "on this node"));
     }
 
     /// <inheritdoc cref="IVolumeRuntime.RemoveVolumeAsync"/>

@@ -52,11 +52,15 @@ internal sealed class StartRefusals(EngineClient client, EngineNetworks networks
             if (holder is not null || !PortUse.IsFree(port))
                 throw new RuntimeException(
                     RuntimeFailure.Rejected,
-                    $"host port {port.Published} is already in use on this node{By(holder)}: {refusal.Message}",
+                    $"host port {port.Published} is already in use on this node{By(holder, container)}: "
+                    + refusal.Message,
                     refusal);
         }
     }
 
-    private static string By(ContainerListResponse? holder) =>
-        holder?.Names?.FirstOrDefault() is { } name ? $" by container {name.TrimStart('/')}" : "";
+    private static string By(ContainerListResponse? holder, ContainerInspectResponse own) =>
+        holder?.Names?.FirstOrDefault() is { } name
+        && ContainerLabels.NamespaceOf(holder.Labels) == ContainerLabels.NamespaceOf(own.Config?.Labels)
+            ? $" by container {name.TrimStart('/')}"
+            : "";
 }

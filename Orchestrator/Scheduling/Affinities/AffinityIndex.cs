@@ -6,6 +6,7 @@ using Orchestrator.Store;
 namespace Orchestrator.Scheduling.Affinities;
 
 /// <summary>Finds where something is that affinities name, in the state and in what a run has placed so far.</summary>
+/// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
     private readonly Dictionary<string, ILookup<string, int>> _places = new(StringComparer.Ordinal);
@@ -65,7 +66,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
                     term.AddAll(NodesOf(service, affinity.IsNegative));
                 break;
         }
-        if (!state.Standalones.IsEmpty)
+        if (!state.Standalones.IsEmpty && request.Spec.Namespace.Length == 0)
             term.AddAll(state.Standalones.Values.Where(container => Names(affinity, container))
                 .Select(container => table.Find(container.NodeId.Value)?.Index).OfType<int>());
         return term;
@@ -185,7 +186,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
                 .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && IsNamed(affinity, task))
                 .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>()], 0);
         for (; found.Seen < placed.Count; found.Seen++)
-            if (IsNamed(affinity, placed[found.Seen].Task))
+            if (state.SpecOf(placed[found.Seen].Task).Namespace == state.Scope
+                && IsNamed(affinity, placed[found.Seen].Task))
                 found.Nodes.Add(placed[found.Seen].Node);
         _byTask[affinity.Text] = found;
         return found.Nodes;

@@ -17,6 +17,7 @@ public sealed class Explainer
     /// <param name="now">failures of tasks are counted back from here</param>
     public Explainer(StateSnapshot state, DateTimeOffset now)
     {
+        state = state.Unscoped; // all namespaces compete for the nodes
         (_state, _table) = (state, new CandidateTable(state));
         var networks = new RunNetworks(state, new TaskAddresses(state));
         _run = new SchedulingRun(state, networks, new NodePools(_table), now, seed: 0);

@@ -27,7 +27,7 @@ internal static class NetworkRefusals
     {
         var port = group.Request.Ports.First(port =>
             group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service);
-        var name = group.Networks.PublisherOf(port)!.Spec.Name;
+        var name = Namespaces.Describe(group.Request.Spec.Namespace, group.Networks.PublisherOf(port)!);
         return new(
             $"port {port.Number}/{RefusalDetails.ProtocolOf(port.Protocol)} is published on every node by {name}",
             $"publish another port, or remove the port from {name}");

@@ -25,7 +25,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         .. from service in state.Services.Values
            where service.Spec.Template.Container.Mounts.Any(VolumeMounts.IsLocal)
            from dependency in Dependencies.Of(service.Spec)
-           let source = state.ServiceMeant(dependency.Service)
+           let source = state.In(service.Namespace).ServiceMeant(dependency.Service)
            where source is not null
            select source.Id,
     ];
@@ -77,13 +77,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>The history of a slot that was removed is incomplete or gone, so the record decides then.</summary>
     public NodeId? LastNodeOf(ServiceTask task) => LastRunOf(task) is { Desired: < TaskState.Remove } last
         ? last.NodeId
-        : state.Placements.GetValueOrDefault(state.SpecOf(task).Name)?.NodeOf(task.Slot) ?? LastRunOf(task)?.NodeId;
+        : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastRunOf(task)?.NodeId;
 
     /// <summary>The slot's last task still holds resources there. It may belong to a removed service.</summary>
     public bool HasPredecessorOn(NodeId node, ServiceTask task) => LastRunOf(task) is { } last && last.NodeId == node
         ? last.Status.State.HoldsResources()
         : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
-            && old.Status.State.HoldsResources() && state.SpecOf(old).Name == state.SpecOf(task).Name);
+            && old.Status.State.HoldsResources() && ServiceNameOf(old) == ServiceNameOf(task));
 
     public bool HasNewVolume(ServiceTask task) => state.Level >= Formats.Volumes && LastRunOf(task) is null
         && VolumeMounts.Of(state, task).Any(
@@ -180,6 +180,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>By the current replica count, which the task's revision may not have.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
+
+    private string ServiceNameOf(ServiceTask task) =>
+        Namespaces.Qualify(state.SpecOf(task).Namespace, state.SpecOf(task).Name);
 
     private bool HasStatefulSidecar(ServiceId service) =>
         !state.Volumes.IsEmpty && WithStatefulSidecars.Contains(service);

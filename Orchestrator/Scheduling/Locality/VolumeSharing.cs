@@ -39,7 +39,8 @@ internal sealed class VolumeSharing(StateSnapshot state)
     /// <summary>When the newest service of the same stack was created; null outside a stack.</summary>
     public static DateTimeOffset? LastAdditionToStack(StateSnapshot state, ServiceSpec spec) =>
         spec.Labels.TryGetValue(StackLabels.Namespace, out var stack)
-            ? state.Services.Values.Where(other => other.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
+            ? state.In(spec.Namespace).Services.Values
+                .Where(other => other.Spec.Labels.GetValueOrDefault(StackLabels.Namespace) == stack)
                 .Max(other => (DateTimeOffset?)other.Meta.CreatedAt)
             : null;
 

@@ -89,6 +89,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (Fits(soon))
             return new RoomPlan(candidate, [], soon);
         Occupant[] lower = [.. occupants.Where(occupant => !occupant.IsLeaving && occupant.Level < who.Priority.Level
+            && occupant.Spec.Namespace == who.Group.Request.Spec.Namespace
             && !who.Needed.Contains(occupant.Holder.ServiceId)
             && !_kept.Contains((candidate, occupant.Holder.ServiceId)))];
         return lower.Length > 0 && VictimSearch.Find(lower, soon, Fits) is { } victims

@@ -21,7 +21,7 @@ internal static class SharedTasks
 
         Sources Find(Dependency dependency)
         {
-            if (state.ServiceMeant(dependency.Service) is not { } service)
+            if (state.In(request.Spec.Namespace).ServiceMeant(dependency.Service) is not { } service)
                 return new Sources(dependency, null);
             return new Sources(dependency, service)
             {

@@ -34,6 +34,15 @@ internal static class NetworkClient
     public static Task RemoveNetworkAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path("networks", name), ct);
 
+    /// <param name="action"><c>share</c> or <c>unshare</c></param>
+    public static Task ChangeSharingAsync(
+        this ApiClient api, string name, string action, IEnumerable<string> namespaces, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(
+                $"/swarmnet/v1/networks/{Uri.EscapeDataString(name)}/{action}",
+                [.. namespaces.Select(space => ("namespace", (string?)space))]),
+            body: null, ct);
+
     public static Task<NetworkPruneResponseDto> PruneNetworksAsync(
         this ApiClient api, string? filters, CancellationToken ct) =>
         api.PostAsync(

@@ -24,6 +24,8 @@ internal static class PrettyNetwork
         text.Line("Internal", network.Internal ? "yes: outbound traffic is blocked" : null);
         text.Line("Attachable", network.Attachable ? "yes: standalone containers can attach" : null);
         text.Line("Ingress", network.Ingress ? "yes: used by the routing mesh" : null);
+        text.Line("Shared by", network.SharedBy);
+        text.List("Shared with", network.SharedWith);
         text.Line("Config from", network.ConfigFrom.Network);
         text.Map("Options", network.Options);
         text.List("Nodes", network.Peers?.Select(peer => $"{peer.Name} ({peer.Ip})"));

@@ -1,0 +1,49 @@
+using Orchestrator.Model;
+
+namespace Orchestrator.Networking.Dns;
+
+/// <summary>
+/// Gives each namespace its own names on a shared network. A plain name never leads to another namespace, so no
+/// service can capture the traffic of another team's.
+/// </summary>
+internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
+{
+    /// <summary>Follows <c>NAME.NAMESPACE</c>. Without it, a namespace <c>dev</c> would hide public names.</summary>
+    private const string Domain = "swarmnet.internal";
+
+    private readonly Dictionary<(NetworkId, string), int> _numbers = [];
+
+    /// <summary>The names that every client on the network may use.</summary>
+    public Dictionary<string, NamedAddresses> QualifiedOn(RoutedNetwork network)
+    {
+        var spaces = view.Services.Values.Select(service => service.Namespace)
+            .Concat(view.Tasks.Values.Select(task => task.Namespace)).Append(network.Namespace).Distinct();
+        var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
+        foreach (var space in spaces)
+            foreach (var (name, addresses) in DnsTables.NamesOn(network, view, space))
+                names[$"{name}{SuffixOf(space)}"] = addresses;
+        return names;
+    }
+
+    /// <summary>The table's entry for a client. Those of single namespaces have negative numbers.</summary>
+    /// <param name="space">null while the managers have not reported the client, which then gets no plain names</param>
+    public int NumberOf(RoutedNetwork network, string? space)
+    {
+        if (!network.IsShared || space is null)
+            return network.Number;
+        if (_numbers.TryGetValue((network.Id, space), out var number))
+            return number;
+        var (common, names) = (table.Networks[network.Number], DnsTables.NamesOn(network, view, space));
+        var suffix = SuffixOf(space);
+        // Reverse lookups return the plain names of the client's own namespace.
+        foreach (var (name, addresses) in common.Names)
+            names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
+                ? addresses with { IsTask = false }
+                : addresses;
+        number = _numbers[(network.Id, space)] = -1 - _numbers.Count;
+        table.Networks[number] = common with { Names = names };
+        return number;
+    }
+
+    private static string SuffixOf(string space) => $".{Namespaces.FromStored(space)}.{Domain}";
+}
