@@ -17,6 +17,9 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
 
     public bool HelpRequested { get; private set; }
 
+    /// <summary>Receives the global flags that follow the command; null where they are not allowed.</summary>
+    public GlobalOptions? Globals { get; set; }
+
     public IReadOnlyList<string> Arguments => _arguments;
 
     public IReadOnlyList<string> Tokens => [.. _flags, "--", .. _arguments];
@@ -54,6 +57,11 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         {
             HelpRequested = true;
             return i;
+        }
+        if (Globals is not null && GlobalOptions.MayFollowCommand(name) && Find(name) is null)
+        {
+            Globals = Globals.With(name, equals < 0 ? ValueAfter(words, i, name) : word[(equals + 1)..]);
+            return equals < 0 ? i + 1 : i;
         }
         var option = Find(name) ?? throw Unknown(name);
         if (equals >= 0)

@@ -63,14 +63,25 @@ public static class CliApplication
         CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
     {
         var words = options.Help ? ["--help"] : found.Rest;
-        var normal = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument).Read(words);
+        var normal = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument)
+        {
+            Globals = options,
+        }.Read(words);
+        options = normal.Globals!;
         if (normal.HelpRequested)
             return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
         CheckCount(command, normal.Arguments.Count);
         command.SetAction(async (parsed, token) =>
         {
-            using var invocation = new Invocation(command, parsed, context, options.Address(context));
-            return await command.Run(invocation, token);
+            using var invocation = new Invocation(command, parsed, context, options, options.Address(context));
+            try
+            {
+                return await command.Run(invocation, token);
+            }
+            catch (CliException e)
+            {
+                throw invocation.Hints.Apply(e);
+            }
         });
         var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
         return InvokeAsync(command, command.Path, normal, parsing, ct);

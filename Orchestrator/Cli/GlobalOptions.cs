@@ -3,48 +3,81 @@ using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli;
 
-/// <summary>What may stand before the command: <c>-H</c>, <c>--host</c>, <c>--version</c>, <c>--help</c>.</summary>
-internal sealed record GlobalOptions(IReadOnlyList<string> Rest, string? Host, bool Help, bool Version)
+/// <summary>The flags that belong to no command, and the daemon that they select.</summary>
+internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 {
+    public const string NamespaceVariable = "SWARMNET_NAMESPACE";
+
+    /// <summary>For suggestions and completion.</summary>
+    public static readonly string[] Names = ["--host", "--namespace", "--help", "--version"];
+
+    public string? Host { get; init; }
+
+    public string? Namespace { get; init; }
+
+    public bool Help { get; init; }
+
+    public bool Version { get; init; }
+
+    /// <summary>The flags that a suggested command needs in order to act on the same objects.</summary>
+    public string HintFlags => Namespace is null ? "" : $" --namespace {Namespace}";
+
+    /// <summary>Whether the flag may also follow a command that has no flag of that name.</summary>
+    public static bool MayFollowCommand(string name) => name is "--namespace";
+
     public static GlobalOptions Read(IReadOnlyList<string> words)
     {
-        string? host = null;
-        var help = false;
-        var version = false;
+        var options = new GlobalOptions([]);
         var i = 0;
         for (; i < words.Count && words[i].StartsWith('-'); i++)
         {
-            switch (words[i])
+            options = words[i].Split('=', 2) switch
             {
-                case "-H" or "--host" when i + 1 < words.Count:
-                    host = words[++i];
-                    break;
-                case var word when word.StartsWith("--host=", StringComparison.Ordinal):
-                    host = word["--host=".Length..];
-                    break;
-                case "-h" or "--help":
-                    help = true;
-                    break;
-                case "-v" or "--version":
-                    version = true;
-                    break;
-                case var word:
-                    throw Unknown(word);
-            }
+                ["-h" or "--help"] => options with { Help = true },
+                ["-v" or "--version"] => options with { Version = true },
+                [var name] when TakesValue(name) && i + 1 < words.Count => options.With(name, words[++i]),
+                [not "-H" and var name, var value] when TakesValue(name) => options.With(name, value),
+                _ => throw Unknown(words[i]),
+            };
         }
-        return new GlobalOptions(words.Skip(i).ToList(), host, help, version);
+        return options with { Rest = words.Skip(i).ToList() };
     }
 
-    private static CliException Unknown(string word) => word is "-H" or "--host"
+    public GlobalOptions With(string flag, string value) =>
+        flag == "--namespace" ? this with { Namespace = value } : this with { Host = value };
+
+    private static bool TakesValue(string name) => name is "-H" or "--host" || MayFollowCommand(name);
+
+    private static CliException Unknown(string word) => TakesValue(word)
         ? CliException.Usage(
-            $"the flag {word} needs a value", null, "Write it like -H unix:///run/swarmnet/swarmnet.sock")
+            $"the flag {word} needs a value",
+            null,
+            $"Write it like {(MayFollowCommand(word) ? $"{word} NAME" : $"-H {ApiAddress.Default}")}")
         : CliException.Usage(
             $"unknown flag: {word}",
             "before the command",
-            Suggestions.DidYouMean(word, ["--host", "--help", "--version"]) ?? "See: swarmnet --help");
+            Suggestions.DidYouMean(word, Names) ?? "See: swarmnet --help");
 
     /// <summary>The flag over the environment over the default.</summary>
     public ApiAddress Address(CliContext context)
+    {
+        var name = Namespace ?? (context.Variable(NamespaceVariable) is { Length: > 0 } text ? text : null);
+        return name is null
+            ? Daemon(context)
+            : Daemon(context) with
+            {
+                Namespace = CheckNamespace(name, Namespace is null ? $"in {NamespaceVariable}" : "in --namespace"),
+            };
+    }
+
+    /// <summary>The name becomes part of every path, where ".." would select the default namespace.</summary>
+    public static string CheckNamespace(string name, string where) =>
+        name.Length > 0 && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-')
+            ? name
+            : throw CliException.Usage(
+                $"\"{name}\" is not a valid namespace: use lower-case letters, digits and hyphens", where);
+
+    private ApiAddress Daemon(CliContext context)
     {
         if (context.FixedAddress is { } address)
             return Host is null ? address : throw CliException.Usage("--host is not available here");

@@ -66,6 +66,8 @@ internal static class HelpWriter
     [
         new("-H, --host address", "Daemon to connect to: unix:///path.sock or tcp://host:port\n"
             + $"(default: {Client.ApiAddress.Variable} if set, otherwise {Client.ApiAddress.Default})"),
+        new("    --namespace name", "Namespace of services, stacks, networks, volumes, secrets and configs; may also\n"
+            + $"follow the command (default: {GlobalOptions.NamespaceVariable}, or that of the context or credential)"),
         new("-v, --version", "Print the client and daemon versions"),
     ];
 

@@ -9,7 +9,8 @@ namespace Orchestrator.Cli;
 
 /// <summary>One run of one command: its flags, its arguments, the daemon and the terminal.</summary>
 internal sealed class Invocation(
-    CliCommand command, ParseResult parsed, CliContext context, ApiAddress address) : IDisposable
+    CliCommand command, ParseResult parsed, CliContext context, GlobalOptions globals, ApiAddress address)
+    : IDisposable
 {
     private ApiClient? _client;
 
@@ -20,6 +21,11 @@ internal sealed class Invocation(
     public TextWriter Error => context.Error;
 
     public ApiAddress Address => address;
+
+    public GlobalOptions Globals => globals;
+
+    /// <summary>For messages that suggest a command. Errors that end the command need no call.</summary>
+    public CommandHints Hints => new(globals.HintFlags);
 
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 

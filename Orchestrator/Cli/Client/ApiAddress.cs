@@ -17,6 +17,9 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
     /// <summary>Wraps the handler of every connection to this address, for example to add a credential.</summary>
     public Func<HttpMessageHandler, HttpMessageHandler> Decorate { get; init; } = handler => handler;
 
+    /// <summary>The namespace of every request; null leaves the choice to the daemon.</summary>
+    public string? Namespace { get; init; }
+
     public override string ToString() => SocketPath is null ? Tcp + Authority : Unix + SocketPath;
 
     /// <exception cref="FormatException">not an address</exception>

@@ -121,7 +121,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
             await response.Content.ReadAsStreamAsync(ct), isServer: false, protocol, keepAliveInterval: TimeSpan.Zero);
     }
 
-    private Uri Url(string path) => new($"http://{address.Authority}{path}");
+    private Uri Url(string path) =>
+        new($"http://{address.Authority}{(address.Namespace is { } name ? $"/ns/{name}" : "")}{path}");
 
     private Task<ReadOnlyMemory<byte>> SendPostAsync(string path, ApiBody? body, CancellationToken ct) =>
         SendAsync(Post(path, body), ct);
@@ -155,8 +156,13 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return response.IsSuccessStatusCode ? ReadBody(response, ct) : throw Refusal(response, ct);
     }
 
-    private CliException Refusal(HttpResponseMessage response, CancellationToken ct) =>
-        ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}");
+    private CliException Refusal(HttpResponseMessage response, CancellationToken ct)
+    {
+        var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}");
+        return address.Namespace is not null && LegacyErrors.IsUnknownRoute(error)
+            ? ApiErrors.NoNamespaces(address)
+            : error;
+    }
 
     private async Task<T> GuardAsync<T>(
         Func<CancellationToken, Task<T>> work, CancellationToken deadline, CancellationToken caller)

@@ -24,6 +24,13 @@ internal static class ApiErrors
         };
     }
 
+    /// <summary>Has no status, so that no command takes it for a missing object.</summary>
+    public static CliException NoNamespaces(ApiAddress address) => new(
+        ExitCode.Failed,
+        $"the daemon is too old for namespaces or for this command (namespace: {address.Namespace})",
+        $"at {address}",
+        $"Upgrade the daemon, or run the command without --namespace and {GlobalOptions.NamespaceVariable}.");
+
     private static ErrorDto? Parse(ReadOnlySpan<byte> body)
     {
         try

@@ -31,6 +31,9 @@ internal static class LegacyErrors
         bool Has(string phrase) => message.Contains(phrase, StringComparison.OrdinalIgnoreCase);
     }
 
+    /// <summary>An unknown route has the same code as a missing object.</summary>
+    public static bool IsUnknownRoute(CliException error) => error is { Status: 404, Message: "page not found" };
+
     /// <summary>Any word of the message may be the name of a conflicting service.</summary>
     public static string[] PossibleNames(string message) => message.Split(' ', '\'', ',', ':');
 }

@@ -16,7 +16,7 @@ internal static class BatchRun
             catch (CliException e) when (e.ExitCode is not ExitCode.Unreachable)
             {
                 await run.Out.FlushAsync();
-                e.WriteTo(run.Error);
+                run.Hints.Apply(e).WriteTo(run.Error);
                 exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
             }
         }

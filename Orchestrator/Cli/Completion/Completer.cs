@@ -11,8 +11,6 @@ namespace Orchestrator.Cli.Completion;
 /// <param name="names">live names of a kind of object; empty when the daemon does not say</param>
 internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
 {
-    private static readonly string[] GlobalFlags = ["--host", "--help", "--version"];
-
     /// <summary>Top-level commands that are not in the catalog, such as <c>daemon</c>.</summary>
     public IEnumerable<Command> HostCommands { get; init; } = [];
 
@@ -48,7 +46,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
 
     private string[] OfGroup(FoundCommand found, string typed) =>
         typed.StartsWith('-') && found.Depth == 0
-        ? GlobalFlags
+        ? GlobalOptions.Names
         : [
             .. found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name),
             .. found.Depth == 0 ? HostCommands.Select(host => host.Name) : [],

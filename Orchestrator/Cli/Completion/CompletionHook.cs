@@ -35,9 +35,14 @@ internal static class CompletionHook
 
     private static async Task<IReadOnlyList<string>> NamesAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
-        var address = GlobalOptions.Read(run.Arguments).Host is null
-            ? run.Address
-            : GlobalOptions.Read(run.Arguments).Address(run.Context);
+        var typed = GlobalOptions.Read(run.Arguments);
+        foreach (var (word, next) in typed.Rest.Zip(typed.Rest.Skip(1)))
+            if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
+                typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
+        var address = (run.Globals with
+        {
+            Host = typed.Host ?? run.Globals.Host, Namespace = typed.Namespace ?? run.Globals.Namespace,
+        }).Address(run.Context);
         using var api = new ApiClient(address, run.Context.Clock) { Timeout = Patience };
         return [.. await kind.ListNamesAsync(api, ct)];
     }

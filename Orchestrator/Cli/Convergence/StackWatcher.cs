@@ -30,7 +30,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
             run.Error.WriteLine("Stopped watching. The deployment continues in the background.");
-            run.Error.WriteLine($"Check progress: swarmnet stack ps {stack}");
+            run.Error.WriteLine(run.Hints.Apply($"Check progress: swarmnet stack ps {stack}"));
             return ExitCode.Interrupted;
         }
         catch (OperationCanceledException)
@@ -74,7 +74,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
                 .Select(service => ConvergenceWatcher.Failed(service.Seen, service.Verdict, service.Progress)),
         ];
         foreach (var other in failed[..^1])
-            other.WriteTo(run.Error);
+            run.Hints.Apply(other).WriteTo(run.Error);
         return failed[^1];
     }
 

@@ -88,12 +88,12 @@ internal static class ExplanationText
         run.Out.WriteLine(task.Again switch
         {
             null => "  The restart policy allows no further restart. To start the task again: "
-                + $"swarmnet service update --force {service}",
+                + run.Hints.Apply($"swarmnet service update --force {service}"),
             { } again when again > run.Now => $"  Next attempt in {Ages.Describe(again - run.Now).ToLowerInvariant()}",
             _ => $"  The replacement task is {task.State}",
         });
         if (task.TaskId is { } id)
-            run.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
+            run.Out.WriteLine(run.Hints.Apply($"  See the logs: swarmnet service logs {id}"));
     }
 
     private static void WriteClosed(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)

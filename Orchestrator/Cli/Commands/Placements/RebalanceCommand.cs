@@ -53,7 +53,7 @@ internal static class RebalanceCommand
             run.Error.WriteLine($"{left.Service} is skipped: {left.Why}");
         if (answer.UnderWay > 0)
             run.Error.WriteLine($"Already moving: {Tasks(answer.UnderWay)}, counted against --max-moves.");
-        run.Error.WriteLine(Summary(answer.Moves, run.IsOn("--dry-run")));
+        run.Error.WriteLine(run.Hints.Apply(Summary(answer.Moves, run.IsOn("--dry-run"))));
     }
 
     private static string Summary(IReadOnlyList<MoveDto> moves, bool isDryRun)
