@@ -143,7 +143,7 @@ public sealed class ClusterNamesTests
     public void Tasks_on_the_ingress_network_have_no_names_and_no_reverse_names()
     {
         var other = Start(_plane.AddService("db", 0, spec => spec with { Namespace = "blue" }), "t1", node: "one");
-        _client = Start(_plane.AddService("app", 0, spec => spec with { Namespace = "red" }), "t2", node: "one");
+        _client = Start(_plane.AddService("web", 0, spec => spec with { Namespace = "red" }), "t2", node: "one");
         var reversed = $"{string.Join('.', other.Split('.').Reverse())}.in-addr.arpa";
         Assert.That((Resolve("db"), Resolve("db.blue.swarmnet.internal"), Resolve(reversed, DnsMessages.Pointer)),
             Is.EqualTo((Forwarded, Forwarded, Forwarded)));

@@ -10,7 +10,7 @@ using static Orchestrator.Tests.Builders.TestUsers;
 
 namespace Orchestrator.Tests.Security;
 
-/// <summary>One namespace holds objects named "canary". An administrator of another one calls the API.</summary>
+/// <summary>One namespace holds objects named "canary". An operator of another one calls the API.</summary>
 [TestFixture("red", "blue")]
 [TestFixture("default", "blue")]
 [TestFixture("red", "default")]
@@ -36,7 +36,7 @@ public sealed class NamespaceIsolationTests(string owner, string other)
         await _host.CreateNamespaceAsync("red");
         await _host.CreateNamespaceAsync("blue");
         _owner = await _host.CreateUserAsync("ann", $"deployer:{owner}");
-        _other = await _host.CreateUserAsync("bob", $"admin:{other}");
+        _other = await _host.CreateUserAsync("bob", $"operator:{other}");
 
         var network = await CreateAsync(_owner, "/networks/create", $$"""{"Name":"{{Canary}}"}""");
         var secret = await CreateAsync(_owner, "/secrets/create", FileBody(Canary));
@@ -72,7 +72,8 @@ public sealed class NamespaceIsolationTests(string owner, string other)
             foreach (var name in names)
             {
                 var answer = await CallAsync(_other, method, pattern, name);
-                var body = answer.Body.Replace(name, "nothing", StringComparison.Ordinal);
+                var body = answer.Body.Replace(name, "nothing", StringComparison.Ordinal)
+                    .Replace(Uri.UnescapeDataString(name), "nothing", StringComparison.Ordinal);
                 // Lists ignore the name, and must not even contain that.
                 AssertHidden($"{method} {pattern} with {name}", answer.Status < 400 ? answer.Body : body);
                 Assert.That(answer.Status, Is.EqualTo(missing.Status), $"{method} {pattern} with {name}: {answer.Body}");

@@ -32,7 +32,7 @@ public sealed record ManagerContext(
     /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
     internal AuditTarget? Audit { get; init; }
 
-    /// <summary>Serializes this manager's writes under quotas, which would otherwise keep refusing each other.</summary>
+    /// <summary>Serializes this manager's writes under quotas, which would otherwise refuse each other.</summary>
     internal SemaphoreSlim QuotaWrites { get; } = new(1);
 
     /// <summary>This manager on behalf of a request's caller.</summary>

@@ -25,7 +25,8 @@ internal sealed class WriterGate
         var wanted = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
         var slots = wanted.Select(task => task.Place).ToHashSet();
         _removedBySource = tasks.Where(task => !slots.Contains(task.Place))
-            .Concat(tasks.Take(1).SelectMany(task => TasksOfRemovedServices(state.Unscoped, task)))
+            .Concat(TasksOfRemovedServices(state.Unscoped)
+                .Where(old => !tasks.IsEmpty && state.SpecOf(old).Namespace == state.SpecOf(tasks[0]).Namespace))
             .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
         _sharedSources = _removedBySource.Count == 0
@@ -62,12 +63,11 @@ internal sealed class WriterGate
     /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
     private static bool MayRun(ServiceTask task) => task.Desired > TaskState.Ready && !task.Status.State.IsTerminal();
 
-    private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state, ServiceTask own) =>
+    private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
         state.ByService.Count == state.Services.Count
             ? []
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
-                .SelectMany(id => state.TasksOf(new ServiceId(id)).Values)
-                .Where(task => state.SpecOf(task).Namespace == state.SpecOf(own).Namespace);
+                .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
 
     /// <summary>A volume that binds a directory has two sources: its name and the path.</summary>
     private IEnumerable<string> SourcesOf(ServiceTask task) => WritableMounts.Of(_state.SpecOf(task).Template.Container)
