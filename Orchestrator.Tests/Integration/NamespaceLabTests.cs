@@ -46,8 +46,8 @@ internal sealed class NamespaceLabTests
         Assert.That(await ShellAsync(team, "shop_writer", $"timeout 2 getent hosts {foreign[1]}; true"), Does.Not.Contain("shop"));
 
         var id = (string)(await InspectAsync(other, "shop_db"))["ID"]!;
-        Assert.That((await _cluster.RunAsync("--namespace", team, "service", "logs", id)).All, Does.Contain("not found"));
-        Assert.That(await RunAsync(team, "volume", "ls"), Does.Contain("shop_data").And.Not.Contain("swarmnet-ns"));
+        Assert.That((await _cluster.RunAsync("--namespace", team, "service", "logs", id)).All, Does.Contain("there is no service"));
+        Assert.That(await RunAsync(team, "volume", "ls"), Does.Contain("\nshop_data ").And.Not.Contain(other));
         Assert.That(await RunAsync("default", "node", "ps"), Does.Contain($"{team}/shop_db.1"));
     }
 
@@ -66,6 +66,7 @@ internal sealed class NamespaceLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Services_without_a_network_are_reachable_only_through_published_ports()
     {
         string[] server = ["httpd", "-f", "-p", "5432", "-h", "/etc"];
@@ -81,6 +82,7 @@ internal sealed class NamespaceLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_shared_network_connects_namespaces_by_qualified_names()
     {
         await RunAsync("default", "network", "create", "--driver", "overlay", "common");
@@ -95,7 +97,7 @@ internal sealed class NamespaceLabTests
     /// <summary>The addresses that accept a connection to PostgreSQL's port.</summary>
     private async Task<string[]> ReachedAsync(string team, string service, string[] addresses) =>
         (await ShellAsync(team, service, $"for a in {string.Join(' ', addresses)}; do "
-            + "(pg_isready -qt2 -h $a || nc -zw2 $a 5432) 2>/dev/null && echo $a & done; wait"))
+            + "(pg_isready -qt2 -h $a || timeout 2 wget -qO /dev/null http://$a:5432/hostname) 2>/dev/null && echo $a & done; wait"))
         .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>The virtual IP, and the address of the task.</summary>

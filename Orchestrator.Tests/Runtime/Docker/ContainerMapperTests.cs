@@ -43,7 +43,7 @@ public sealed class ContainerMapperTests
             "\"com.docker.swarm.node.id\":\"node1\",\"com.docker.swarm.service.id\":\"service1\"," +
             "\"com.docker.swarm.service.name\":\"web\"," +
             "\"com.docker.swarm.task.id\":\"t1\",\"com.docker.swarm.task.name\":\"web.1.t1\"," +
-            "\"swarmnet.cluster.id\":\"cluster1\",\"swarmnet.task.id\":\"t1\"}}"));
+            "\"swarmnet.cluster.id\":\"cluster1\",\"swarmnet.namespace\":\"default\",\"swarmnet.task.id\":\"t1\"}}"));
         Assert.That(body, Does.Not.Contain("\"Cmd\"").And.Not.Contain("\"Entrypoint\"").And.Not.Contain("\"Env\""),
             "an empty list would replace the image's");
     }
