@@ -24,7 +24,9 @@ internal sealed class WriterGate
         _started = tasks.Where(MayRun).ToLookup(task => task.Place);
         var wanted = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
         var slots = wanted.Select(task => task.Place).ToHashSet();
-        _removedBySource = tasks.Where(task => !slots.Contains(task.Place)).Concat(TasksOfRemovedServices(state))
+        _removedBySource = tasks.Where(task => !slots.Contains(task.Place))
+            .Concat(TasksOfRemovedServices(state.Unscoped)
+                .Where(old => !tasks.IsEmpty && state.SpecOf(old).Namespace == state.SpecOf(tasks[0]).Namespace))
             .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
         _sharedSources = _removedBySource.Count == 0
