@@ -54,7 +54,9 @@ public static class Formats
     {
         var format = Math.Max(transaction.Format, Lowest);
         foreach (var change in transaction.Changes)
-            format = Math.Max(format, StoredKinds.Of(change.Table).RequiredFormat(change.Value));
+            format = Math.Max(format, change.Value is INamespaced { Namespace.Length: > 0 }
+                ? Teams
+                : StoredKinds.Of(change.Table).RequiredFormat(change.Value));
         return format;
     }
 
@@ -79,7 +81,8 @@ public static class Formats
         _ => Lowest,
     };
 
-    internal static int OfNetwork(SwarmNetwork network) => network.ExtraSubnets.IsEmpty ? Networks : Volumes;
+    internal static int OfNetwork(SwarmNetwork network) =>
+        !network.SharedWith.IsEmpty ? Teams : network.ExtraSubnets.IsEmpty ? Networks : Volumes;
 
     internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
 

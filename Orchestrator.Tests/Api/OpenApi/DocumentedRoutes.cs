@@ -132,6 +132,16 @@ internal static class DocumentedRoutes
 
     private static RouteRow[] Volumes() =>
     [
+        new("POST /swarmnet/v1/networks/{id}/share", "shareNetwork", "Share a network with other namespaces")
+        {
+            Parameters = [new("id", "Name, ID or ID prefix of the network."), new("namespace", "A namespace. May be repeated.")],
+            Errors = [400, 404, 409],
+        },
+        new("POST /swarmnet/v1/networks/{id}/unshare", "unshareNetwork", "Stop sharing a network")
+        {
+            Parameters = [new("id", "Name, ID or ID prefix of the network."), new("namespace", "A namespace. May be repeated.")],
+            Errors = [400, 404, 409],
+        },
         new("GET /swarmnet/v1/volumes", "listVolumes", "List the local volumes of all nodes")
         {
             Parameters = [new("node", "Only volumes on the node with this name or ID.")],

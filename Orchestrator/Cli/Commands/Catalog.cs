@@ -76,6 +76,8 @@ internal static class Catalog
                     new("inspect", "Show the details of networks") { Build = NetworkInspect.Build },
                     new("rm", "Remove networks") { Aliases = ["remove"], Build = NetworkRemove.Build },
                     new("prune", "Remove all unused networks") { Build = NetworkPrune.Build },
+                    new("share", "Share a network with other namespaces") { Build = NetworkShare.Build },
+                    new("unshare", "Stop sharing a network") { Build = NetworkShare.BuildUnshare },
                 ],
             },
             new("volume", "Manage the local volumes of services", CommandTopic.Resource)
