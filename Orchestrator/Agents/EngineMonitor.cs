@@ -134,7 +134,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         Reserved = agent.Options.Reserved,
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
-            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0),
+            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };
 
     private static NodeResources WithGeneric(NodeResources told, AgentOptions options) =>

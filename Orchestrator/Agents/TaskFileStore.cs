@@ -1,5 +1,6 @@
 using System.Text;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
 using Orchestrator.Primitives.Templates;
 using Orchestrator.Runtime;
@@ -24,8 +25,12 @@ internal sealed class TaskFileStore(string root)
     /// <summary>What a folder is called while it is written.</summary>
     private const string Unfinished = ".new";
 
+    private const string AccountSuffix = ".account";
+
     private readonly Lock _gate = new();
     private ImmutableDictionary<FileId, TaskFileContent> _sent = ImmutableDictionary<FileId, TaskFileContent>.Empty;
+
+    private TaskTokenSet _tokens = new();
 
     public bool IsAvailable => root.Length > 0;
 
@@ -36,6 +41,66 @@ internal sealed class TaskFileStore(string root)
         lock (_gate)
             _sent = _sent.RemoveRange(set.Removed)
                 .SetItems(set.Put.Select(content => KeyValuePair.Create(content.Id, content)));
+    }
+
+    /// <summary>Renews the tokens of the tasks that are already prepared.</summary>
+    /// <returns>the error of a token that could not be written, or null</returns>
+    public Exception? Take(TaskTokenSet set)
+    {
+        Exception? failure = null;
+        lock (_gate)
+        {
+            _tokens = set;
+            foreach (var (task, token) in set.Tokens)
+                try
+                {
+                    if (IsAvailable && AccountFolderOf(new TaskId(task)) is var path && Directory.Exists(path))
+                        new ServiceAccountFolder(path).Write(token, set);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    failure = e;
+                }
+        }
+
+        return failure;
+    }
+
+    /// <inheritdoc cref="ServiceAccountFolder.Create"/>
+    /// <returns>null if the task has no service account</returns>
+    /// <exception cref="RuntimeException">NotYet: it has no token; Rejected: the files cannot be written</exception>
+    public ServiceAccountFolder? PrepareAccount(Assignment task, bool isMounted)
+    {
+        if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels) is not { Length: > 0 } name)
+            return null;
+        if (!IsAvailable)
+            throw Refused("this host has no in-memory file system for service account tokens: mount a tmpfs at /run");
+        lock (_gate)
+        {
+            if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
+                throw new RuntimeException(RuntimeFailure.NotYet,
+                    $"waiting for a token of service account {name}: see swarmnet service-account ls");
+            var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), _tokens.Hosts.FirstOrDefault(""));
+            try
+            {
+                MakeRoot();
+                folder.Create(Namespaces.FromStored(task.Namespace), isMounted);
+                folder.Write(token, _tokens);
+                return folder;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw Refused($"cannot write the task's service account token: {e.Message}", e);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="Require"/>
+    public void RequireAccount(Assignment task)
+    {
+        if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels).Length > 0
+            && !Directory.Exists(AccountFolderOf(task.TaskId)))
+            throw Refused("the task's service account token was lost because the host restarted after it was prepared");
     }
 
     /// <summary>Has the task's files ready; does nothing when they are.</summary>
@@ -83,15 +148,15 @@ internal sealed class TaskFileStore(string root)
     /// <summary>The task has ended.</summary>
     public void Remove(TaskId task)
     {
-        if (IsAvailable && Directory.Exists(FolderOf(task)))
-            Remove([FolderOf(task)]);
+        if (IsAvailable && FoldersOf(task).Any(Directory.Exists))
+            Remove(FoldersOf(task));
     }
 
     /// <summary>Removes what is left of others: a daemon that was killed had no time to.</summary>
     public void KeepOnly(IEnumerable<TaskId> tasks)
     {
         if (IsAvailable && Directory.Exists(root))
-            Remove(Directory.EnumerateDirectories(root).Except(tasks.Select(FolderOf)).ToList());
+            Remove(Directory.EnumerateDirectories(root).Except(tasks.SelectMany(FoldersOf)).ToList());
     }
 
     private void Remove(IEnumerable<string> folders)
@@ -136,6 +201,10 @@ internal sealed class TaskFileStore(string root)
     }
 
     private string FolderOf(TaskId task) => Path.Combine(root, task.Value);
+
+    private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
+
+    private string[] FoldersOf(TaskId task) => [FolderOf(task), AccountFolderOf(task)];
 
     private static ImmutableArray<(FileReference Reference, TaskFileContent Content)> Contents(
         string kind, ImmutableArray<FileReference> named, ImmutableDictionary<FileId, TaskFileContent> sent) =>

@@ -92,6 +92,16 @@ internal sealed partial class Worker : IDisposable
             && task.Assignment.Template.Container.NamesFiles;
     }
 
+    /// <summary>Renews service account tokens, and resumes the tasks that wait for their first one.</summary>
+    public void Apply(TaskTokenSet set)
+    {
+        if (_agent.Files.Take(set) is { } failure)
+            LogTokenNotRenewed(failure);
+        foreach (var task in set.Tokens.Keys)
+            if (_runners.Find(new TaskId(task)) is { View.Task.Status.State: TaskState.Preparing } runner)
+                runner.Retry();
+    }
+
     /// <inheritdoc cref="EngineOutage"/>
     public void Apply(EngineOutage outage)
     {
@@ -242,6 +252,9 @@ internal sealed partial class Worker : IDisposable
     [LoggerMessage(Level = LogLevel.Information,
         Message = "resumed {Tasks} tasks from an earlier run; the runtime has {Containers} containers of this cluster")]
     private partial void LogRestored(int tasks, int containers);
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "cannot renew the service account token of a task")]
+    private partial void LogTokenNotRenewed(Exception e);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "cannot list the runtime's containers yet")]
     private partial void LogNoList(Exception e);

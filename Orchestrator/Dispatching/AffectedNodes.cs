@@ -17,6 +17,8 @@ internal static class AffectedNodes
         {
             switch (key.Table)
             {
+                case Table.Access when HasOtherApiEndpoint(before.Access, change.Snapshot.Access):
+                    return null;
                 case Table.Clusters:
                     return null;
                 case Table.Nodes when ManagerAddress(before, key) != ManagerAddress(change.Snapshot, key):
@@ -38,6 +40,11 @@ internal static class AffectedNodes
         }
         return nodes;
     }
+
+    /// <summary>Tasks with a service account need new files. The signing key changes together with the CA.</summary>
+    private static bool HasOtherApiEndpoint(AccessSettings? before, AccessSettings? after) =>
+        before is not null && after is not null
+        && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
 
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";

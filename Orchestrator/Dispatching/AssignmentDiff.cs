@@ -96,6 +96,7 @@ internal static class AssignmentDiff
             Namespace = spec.Namespace,
             ServiceLabels = spec.Labels,
             Slot = task.Slot,
+            Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
             NodeId = node,
             Desired = task.Desired,
             Known = task.Status,

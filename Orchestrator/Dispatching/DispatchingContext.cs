@@ -13,6 +13,9 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     /// </summary>
     public Func<ImmutableArray<string>> ManagerAddresses { get; init; } = static () => [];
 
+    /// <summary>The <c>tcp://</c> addresses of the API, for tasks with a service account.</summary>
+    public Func<StateSnapshot, ImmutableArray<string>> ApiHosts { get; init; } = static _ => [];
+
     /// <summary>Is the node a member of the managers' group (still)? Then it needs a manager's certificate.</summary>
     public Func<NodeId, bool> IsMember { get; init; } = static _ => false;
 

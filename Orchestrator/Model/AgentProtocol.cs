@@ -63,6 +63,7 @@ public sealed record AgentDescription : AgentMessage
 [Union(7, typeof(TaskFileSet))]
 [Union(8, typeof(VolumeRemovalSet))]
 [Union(9, typeof(StreamInvitation))]
+[Union(10, typeof(TaskTokenSet))]
 public abstract record ManagerMessage;
 
 /// <summary>First frame of a session, and again whenever something in it changes.</summary>
@@ -164,6 +165,8 @@ public sealed record Assignment
 
     /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(18)] public string Namespace { get; init; } = "";
+
+    [Key(24)] public HostRestrictions Restrictions { get; init; }
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";

@@ -67,6 +67,8 @@ public sealed record ContainerSpec
     /// <summary>Setuid programs and file capabilities give its processes no privileges.</summary>
     [Key(26)] public bool NoNewPrivileges { get; init; }
 
+    [Key(27)] public SecurityProfiles? Profiles { get; init; }
+
     /// <summary>It needs secrets or configs.</summary>
     public bool NamesFiles => !Secrets.IsEmpty || !Configs.IsEmpty;
 }

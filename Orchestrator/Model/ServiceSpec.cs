@@ -31,6 +31,12 @@ public sealed record ServiceSpec
 
     /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(8)] public string Namespace { get; init; } = "";
+
+    /// <summary>
+    /// Set by the API from the callers' permissions; not part of the API, and not of the task template. A task has
+    /// those of its revision and those of the current spec.
+    /// </summary>
+    [Key(9)] public HostRestrictions Restrictions { get; init; }
 }
 
 /// <summary>What one task of the service is.</summary>

@@ -196,7 +196,8 @@ internal static class Revisions
     /// </summary>
     private static bool LeavesUpdateAlone(Service old, Service next, ulong template) =>
         old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true })
-        && template == old.TemplateRevision && !Canonical.Same(old.Spec, next.Spec);
+        && template == old.TemplateRevision
+        && !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
 
     /// <summary>What the spec names must be there when it is stored.</summary>
     private static IEnumerable<Change> NamedBy(StateSnapshot state, ServiceSpec spec) => spec.Template.Networks

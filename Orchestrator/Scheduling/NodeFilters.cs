@@ -87,6 +87,7 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeLabels,
             Detail = (_, candidate) => RefusalDetails.DiskFull(candidate),
         },
+        SecurityFilters.ProcessRuntime,
         new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
         {
             Wakes = WakeEvents.TaskEnds | WakeEvents.Capacity,
@@ -129,6 +130,8 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeLabels,
             Detail = (_, candidate) => RefusalDetails.PushedImages(candidate),
         },
+        SecurityFilters.Version,
+        SecurityFilters.HostAccess,
         new("secrets and configs", FilterScope.Fixed, GivesFiles,
             (_, n) => $"secrets and configs not supported on {Nodes(n)}")
         {
@@ -299,5 +302,5 @@ internal static class NodeFilters
 
     private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
 
-    private static string Nodes(int count) => count == 1 ? "1 node" : $"{count} nodes";
+    public static string Nodes(int count) => count == 1 ? "1 node" : $"{count} nodes";
 }

@@ -12,6 +12,8 @@ internal static class PlacementFit
         var name = node.Description.Hostname;
         if (node.Spec.Availability == Availability.Drain)
             return $"node {name} is drained";
+        if (SecurityFilters.Excludes(spec.Restrictions, node))
+            return $"node {name} runs tasks as processes, which needs the permission \"use process-runtime\"";
         if (FirstUnmet(node, spec) is { } unmet)
             return $"node {name} does not meet {unmet}";
         return HasPlatform(node, spec) ? null : $"node {name} has an unsupported platform";

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
@@ -76,21 +75,6 @@ public sealed record ContainerSpecDto
 
     [JsonIgnore(Condition = WhenWritingDefault)]
     public long OomScoreAdj { get; set; }
-}
-
-/// <summary>Every setting except <see cref="NoNewPrivileges"/> is refused.</summary>
-public sealed record PrivilegesDto
-{
-    public JsonElement? CredentialSpec { get; set; }
-
-    [JsonPropertyName("SELinuxContext")]
-    public JsonElement? SeLinuxContext { get; set; }
-
-    public JsonElement? Seccomp { get; set; }
-
-    public JsonElement? AppArmor { get; set; }
-
-    public bool NoNewPrivileges { get; set; }
 }
 
 /// <summary>Durations in nanoseconds; 0 = as the image says.</summary>

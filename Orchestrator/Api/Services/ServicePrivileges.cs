@@ -1,16 +1,182 @@
+using Orchestrator.Api.Access;
+using Orchestrator.Api.Services.Privileges;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Services;
 
+/// <summary>
+/// Keeps the permission to deploy from being root: changing or entering a service requires the host permissions and the
+/// service account's permissions of that service, and of all services that share a network or volumes with it.
+/// </summary>
 internal static class ServicePrivileges
 {
+    /// <summary>
+    /// Only the administrator and deploy webhooks have it. The creator of a webhook was checked, and it only changes
+    /// the version of the image.
+    /// </summary>
+    private static readonly Permission Unchecked = new(Verb.Update, "service-image");
+
     /// <summary>Called for every transaction of the API, on each attempt.</summary>
+    /// <returns>the changes with the specs' restrictions, and with the objects that the decision depends on</returns>
+    /// <exception cref="ApiException">the caller must not make them</exception>
     public static ImmutableArray<Change> Admit(
-        ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes) => changes;
+        ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        var (caller, admitted) = (manager.Caller, changes);
+        foreach (var change in changes)
+            switch (change)
+            {
+                case { Value: Service next }:
+                    admitted = AdmitWrite(caller, state, next, admitted);
+                    break;
+                case { Kind: ChangeKind.Delete, Table: Table.Services }:
+                    RequireControl(caller, state, state.Services[change.Key]);
+                    break;
+                case { Value: ServiceHook hook, BasedOn: 0 }:
+                    RequireControl(caller, state, state.Service(hook.ServiceId)!);
+                    break;
+                case { Value: SwarmNetwork network, BasedOn: 0 } when HostNeeds.Of(network.Spec) is { } need:
+                    manager.Require(need.Permission, $"it is needed to create {need.Setting}");
+                    break;
+            }
+
+        return admitted;
+    }
+
+    /// <summary>Refuses a dry run as the write would be. Clients do not send an unchanged service.</summary>
+    public static void Preview(ManagerContext manager, StateSnapshot state, IEnumerable<Change> changes)
+    {
+        foreach (var next in changes.Select(change => change.Value).OfType<Service>())
+            if (state.Service(next.Id) is not { } old || SpecDifferences.Between(state, old.Spec, next.Spec).Count > 0)
+                AdmitWrite(manager.Caller, state, next, []);
+    }
 
     /// <summary>Called before exec, copy and port forwarding.</summary>
+    /// <exception cref="ApiException">the caller must not enter the task</exception>
     public static void RequireToEnter(ManagerContext manager, StateSnapshot state, ServiceTask task)
     {
+        if (manager.Caller.Has(Unchecked))
+            return;
+        // The task may have ended, or may outlive its service.
+        var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
+        Require(manager.Caller, own.Spec, ServiceReach.NeedsOnNode(state, task), $"service {own.Spec.Name}");
+        RequireControl(manager.Caller, state, own);
+        if (state.Service(task.ServiceId) is { } service)
+            RequireControl(manager.Caller, state, service);
+    }
+
+    private static ImmutableArray<Change> AdmitWrite(
+        Caller caller, StateSnapshot state, Service next, ImmutableArray<Change> changes)
+    {
+        var old = state.Service(next.Id);
+        List<Change> guards = [];
+        if (ServiceOptions.ServiceAccount.Of(next.Spec) is { Length: > 0 } name)
+        {
+            if (state.AccountOf(next.Spec) is { } account)
+                guards.Add(Change.Require(account));
+            else if (old is null || ServiceOptions.ServiceAccount.Of(old.Spec) != name)
+                throw ApiException.Bad($"label {ServiceOptions.ServiceAccount.Label}: service account {name} does not "
+                    + "exist: create it with swarmnet service-account create");
+        }
+
+        var isChecked = !caller.Has(Unchecked);
+        if (isChecked)
+        {
+            if (old is not null)
+                RequireControl(caller, state, old);
+            guards.AddRange(RequireControl(caller, state, next).Skip(1).Select(Change.Require));
+        }
+
+        var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
+        if (state.Access is { } access)
+        {
+            // A transaction cannot require that no sidecar exists, so one shared row orders the two kinds of writes.
+            if (lacked != HostRestrictions.None && !Dependencies.Of(next.Spec).IsEmpty)
+                guards.Add(Change.Update(access));
+            if (GainsAccess(state, old, next))
+            {
+                RequireTrustedSidecars(caller, state, next);
+                guards.Add(Change.Require(access));
+            }
+        }
+
+        foreach (var guard in guards)
+            if (!changes.Any(change => change.Table == guard.Table && change.Key == guard.Key))
+                changes = changes.Add(guard);
+        return restrictions == next.Spec.Restrictions
+            ? changes
+            : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
+    }
+
+    private static ImmutableArray<Change> WithSpec(ImmutableArray<Change> changes, ServiceId id, ServiceSpec spec) =>
+        ImmutableArray.CreateRange(changes, change => change.Value switch
+        {
+            Service service when service.Id == id => change with { Value = service with { Spec = spec } },
+            ServiceRevision revision when revision.ServiceId == id && change.BasedOn == 0 =>
+                change with { Value = revision with { Spec = spec } },
+            _ => change,
+        });
+
+    /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sidecars.</summary>
+    /// <returns>the services that were checked, the given one first</returns>
+    private static List<Service> RequireControl(Caller caller, StateSnapshot state, Service service)
+    {
+        if (caller.Has(Unchecked))
+            return [];
+        var group = ServiceReach.Closure(
+            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sidecars(state, member)));
+        foreach (var member in group)
+        {
+            var subject = $"service {member.Spec.Name}"
+                + (member.Id == service.Id ? "" : $", which shares a network or volumes with {service.Spec.Name},");
+            foreach (var spec in ServiceReach.SpecsInUse(state, member))
+            {
+                var owner = ReferenceEquals(spec, member.Spec) ? subject : $"an older revision of {subject}";
+                Require(caller, spec, HostNeeds.Of(spec, state), owner);
+                if (state.AccountOf(spec) is { } account)
+                    RoleBindings.RequireHeld(
+                        caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
+            }
+
+            foreach (var task in ServiceReach.LiveTasks(state, member))
+                Require(caller, member.Spec, ServiceReach.NeedsOnNode(state, task), subject);
+        }
+
+        return group;
+    }
+
+    private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostNeed> needs, string subject)
+    {
+        var space = Namespaces.FromStored(spec.Namespace);
+        foreach (var need in needs)
+            if (!caller.Has(need.Permission, space))
+                throw ApiException.Forbidden($"{caller.Lacks(need.Permission, space)}: {subject} has {need.Setting}");
+    }
+
+    private static bool GainsAccess(StateSnapshot state, Service? old, Service next)
+    {
+        return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
+
+        IEnumerable<string> AccessOf(Service service) =>
+            from member in ServiceReach.Closure(service, one => ServiceReach.Sources(state, one))
+            from access in HostNeeds.Of(member.Spec, state).Select(need => need.Kind)
+                .Append(state.AccountOf(member.Spec)?.Id ?? "")
+            where access.Length > 0
+            select access;
+    }
+
+    /// <summary>A sidecar that was admitted while its source had no access would inherit it unchecked.</summary>
+    private static void RequireTrustedSidecars(Caller caller, StateSnapshot state, Service service)
+    {
+        foreach (var sidecar in ServiceReach.Closure(service, one => ServiceReach.Sidecars(state, one)).Skip(1))
+            if (sidecar.Spec.Restrictions != HostRestrictions.None
+                && (ulong)state.RevisionsOf(sidecar.Id).Count(one => one.MadeBy == caller.Name) != sidecar.Revision)
+                throw ApiException.Conflict($"service {sidecar.Spec.Name} shares the network or volumes of "
+                    + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
+                    + $"permissions wrote it: remove {sidecar.Spec.Name} first");
     }
 }

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Allocation;
@@ -25,8 +26,16 @@ internal static class SpecDifferences
         return [.. changes.OrderBy(change => change.Field, StringComparer.Ordinal)];
     }
 
-    private static JsonNode? TreeOf(ServiceSpec spec) => JsonSerializer.SerializeToNode(
-        ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.Without(spec))), WireJson.Default.ServiceSpecDto);
+    private static JsonNode? TreeOf(ServiceSpec spec)
+    {
+        var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.Without(spec)));
+        var tree = JsonSerializer.SerializeToNode(dto, WireJson.Default.ServiceSpecDto)!;
+        // Kilobytes of base64 would hide the other changes.
+        if (dto.TaskTemplate?.ContainerSpec?.Privileges?.Seccomp?.Profile is { } profile)
+            tree["TaskTemplate"]!["ContainerSpec"]!["Privileges"]!["Seccomp"]!["Profile"] =
+                $"sha256:{Convert.ToHexStringLower(SHA256.HashData(profile))}";
+        return tree;
+    }
 
     private static void Compare(string field, JsonNode? before, JsonNode? after, List<SpecChangeDto> changes)
     {

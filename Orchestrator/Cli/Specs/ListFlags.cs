@@ -13,7 +13,11 @@ internal static class ListFlags
     /// <param name="resolveEnvironment">completes a bare variable name</param>
     public static IReadOnlyList<ListFlag> All(Func<string, string> resolveEnvironment) =>
     [
-        .. Maps(), .. Texts(), Environment(resolveEnvironment), .. Records(),
+        .. Maps(), .. Texts(), Environment(resolveEnvironment), .. Records(), Devices(),
+        new SecurityFlag
+        {
+            Section = FlagSection.Container, Value = "option", Removed = "a security option by its name",
+        },
     ];
 
     private static IEnumerable<ListFlag> Maps() =>
@@ -121,6 +125,22 @@ internal static class ListFlags
             Get = spec => spec.Container().Env,
             Set = (spec, list) => spec.Container().Env = list,
         };
+
+    private static OrderedFlag<string> Devices() => new(ServiceOptions.Devices.Flag[2..], ServiceOptions.Devices.Help)
+    {
+        Section = FlagSection.Container,
+        Value = ServiceOptions.Devices.Type.Name,
+        Removed = "a device by its host or container path",
+        Parse = text => HostDeviceMapping.Parse(text) is null
+            ? throw new FormatException($"expected {HostDeviceMapping.Syntax}")
+            : [text],
+        Key = text => HostDeviceMapping.Parse(text)?.Target ?? text,
+        Means = (text, device) => text == device || device.Split(':').Contains(text),
+        Get = spec => spec.Labels?.GetValueOrDefault(ServiceOptions.Devices.Label)
+            ?.Split(',', StringSplitOptions.TrimEntries),
+        Set = (spec, devices) => spec.Labels =
+            OptionFlags.With(spec.Labels, ServiceOptions.Devices, string.Join(',', devices ?? [])),
+    };
 
     private static IEnumerable<ListFlag> Records() =>
     [

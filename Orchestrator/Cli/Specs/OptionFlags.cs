@@ -56,6 +56,7 @@ internal static class OptionFlags
         "image" or "pull" => FlagSection.Image,
         "update" or "rollback" => FlagSection.Update,
         "restart" => FlagSection.Restart,
+        "apparmor" or "pid" or "privileged" or "service" => FlagSection.Container,
         "network" or "publish" or "balance" or "dns" => FlagSection.Networking,
         "volume" or "volumes" => FlagSection.Storage,
         _ => FlagSection.Placement,

@@ -10,7 +10,7 @@ internal static class KeysWithoutEffect
     private const string NoNeed = "no replacement is needed";
     private const string OwnSpace = "each task has its own namespaces";
 
-    public const string OnNodes = "configure this in the Docker engine of suitable nodes, and place the service on "
+    private const string OnNodes = "configure this in the Docker engine of suitable nodes, and place the service on "
         + "them with deploy: { placement: { constraints: [node.labels.NAME==VALUE] } }";
 
     private static readonly (string Key, string Instead)[] All =
@@ -34,7 +34,6 @@ internal static class KeysWithoutEffect
         ("credential_spec", "this key applies only to Windows"),
         ("develop", NoNeed),
         ("device_cgroup_rules", OnNodes),
-        ("devices", "host devices cannot be mapped into tasks"),
         ("domainname", "use a fully qualified name, such as hostname: web.example.com"),
         ("expose", "services on the same network reach each other on all ports"),
         ("external_links", "attach both to the same external network, where they reach each other by name"),
@@ -47,10 +46,8 @@ internal static class KeysWithoutEffect
         ("memswap_limit", "use deploy: { resources: { limits: { memory: 512m } } }"),
         ("models", NoNeed),
         ("oom_kill_disable", "use oom_score_adj"),
-        ("pid", OwnSpace),
         ("post_start", "run the command in the entrypoint"),
         ("pre_stop", "run the command in the entrypoint when it receives the stop signal"),
-        ("privileged", "tasks never run privileged. Grant individual capabilities, such as cap_add: [NET_ADMIN]"),
         ("provider", "specify an image instead"),
         ("pull_refresh_after", "to pull a newer image, deploy the stack again"),
         ("runtime", OnNodes),

@@ -26,7 +26,6 @@ internal static class ServiceContainer
             Env = ServiceVariables.Of(service, stack.Reading),
             Dir = service.Text("working_dir"),
             User = service.Text("user"),
-            Privileges = Privileges(service),
             Groups = service.List("group_add"),
             Init = service.Flag("init"),
             StopSignal = service.Text("stop_signal"),
@@ -97,23 +96,6 @@ internal static class ServiceContainer
             return null;
         }
     }
-
-    private static PrivilegesDto? Privileges(Section service)
-    {
-        const string key = "security_opt";
-        var options = service.Find(key) is { } value ? ShortForms.List(value).Items : [];
-        if (!options.Any(IsNoNewPrivileges))
-        {
-            service.Ignore(key, KeysWithoutEffect.OnNodes);
-            return null;
-        }
-        if (!options.All(IsNoNewPrivileges))
-            service.Warning(key, $"options other than no-new-privileges have no effect: {KeysWithoutEffect.OnNodes}");
-        return new PrivilegesDto { NoNewPrivileges = true };
-    }
-
-    private static bool IsNoNewPrivileges(YamlValue option) =>
-        option is YamlText { Text: "no-new-privileges" or "no-new-privileges:true" or "no-new-privileges=true" };
 
     private static HealthcheckDto Health(Section health)
     {

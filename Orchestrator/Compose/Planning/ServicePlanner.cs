@@ -15,6 +15,8 @@ internal static class ServicePlanner
             new SecretReferenceDto { SecretName = file.Name, File = file.Target });
         container.Configs = References(stack.Configs.Of(service), file =>
             new ConfigReferenceDto { ConfigName = file.Name, File = file.Target });
+        var security = ServiceSecurity.Of(service, stack.Reading.Sources);
+        container.Privileges = security.Privileges;
         var deployment = new ServiceDeployment(service);
         var connections = ServiceConnections.Of(key, service, stack);
         var order = ServiceOrder.Labels(service, stack);
@@ -22,6 +24,7 @@ internal static class ServicePlanner
         {
             Name = stack.Marks.NameOf(key),
             Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(Pull(service, stack.Builds)))
+                .SetItems(security.Labels)
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
                 .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
             TaskTemplate = new TaskSpecDto

@@ -30,6 +30,8 @@ internal sealed class FullPaths(string folder)
         YamlText text when path == Mounts => Mount(text),
         YamlText text when path is "services.*.build" or "services.*.build.context" =>
             ServiceBuild.IsRemote(text.Text) ? text : text with { Text = Full(text.Text, text) },
+        YamlText text when path == "services.*.security_opt" && SecurityOptions.ProfilePath(text.Text) is { } file =>
+            text with { Text = text.Text[..^file.Length] + Full(file, text) },
         YamlText text when Paths.Contains(path) => text with { Text = Full(text.Text, text) },
         YamlList list => new YamlList([.. list.Items.Select(item => Write(item, path))], list.Place)
         {

@@ -168,6 +168,62 @@ public static class ServiceOptions
         ActiveWhen = mode => mode != DockerSocketMode.Cluster,
     });
 
+    // Security. SecurityFilters has the abilities that these options require of a node.
+    public static readonly ServiceOption<bool> Privileged = Add<bool>(new(
+        "swarmnet.privileged", Switch, "false")
+    {
+        Flag = "--privileged",
+        Help = "Run privileged containers, on nodes that allow privileged",
+        ActiveWhen = isOn => isOn,
+        ReplacesTasks = true,
+        RequiredFormat = 12,
+        // Some engines silently ignore the profile.
+        Conflict = spec => spec.Template.Container.Profiles?.Seccomp is SeccompMode.Default or SeccompMode.Custom
+            ? "label swarmnet.privileged: a privileged container has no seccomp profile: remove one of the two"
+            : null,
+    });
+
+    public static readonly ServiceOption<ImmutableArray<HostDeviceMapping>> Devices =
+        Add<ImmutableArray<HostDeviceMapping>>(new("swarmnet.devices", HostDeviceMapping.ListType)
+        {
+            Flag = "--device",
+            Help = "Host device, on nodes that allow devices: /dev/fuse or /dev/sdb:/dev/data:r",
+            ReplacesTasks = true,
+            RequiredFormat = 12,
+        });
+
+    public static readonly ServiceOption<bool> HostPid = Add<bool>(new(
+        "swarmnet.pid", Choice([("host", true), ("private", false)]), "private")
+    {
+        Flag = "--pid",
+        Help = "PID namespace of the tasks; host needs nodes that allow host-pid",
+        ActiveWhen = isHost => isHost,
+        ReplacesTasks = true,
+        RequiredFormat = 12,
+    });
+
+    public static readonly ServiceOption<string> AppArmorProfile = Add<string>(new(
+        "swarmnet.apparmor-profile", Name(text => text.Length is > 0 and <= 256 && text.All(c => c is > ' ' and <= '~'),
+            "the name of an AppArmor profile"))
+    {
+        Flag = "--apparmor-profile",
+        Help = "Name of an AppArmor profile that is loaded on the nodes",
+        ReplacesTasks = true,
+        RequiredFormat = 12,
+        Conflict = spec => spec.Template.Container.Profiles?.AppArmor is not null
+            ? "label swarmnet.apparmor-profile and ContainerSpec.Privileges.AppArmor are mutually exclusive"
+            : null,
+    });
+
+    public static readonly ServiceOption<string> ServiceAccount = Add<string>(new(
+        "swarmnet.service-account", Name(Namespaces.IsValid, "the name of a service account"))
+    {
+        Flag = "--service-account",
+        Help = "Service account whose API token each task gets as a file; an empty value removes it",
+        ReplacesTasks = true,
+        RequiredFormat = 12,
+    });
+
     // Networking
 
     public static readonly ServiceOption<bool> BalanceBySource = Add<bool>(new(
@@ -256,6 +312,9 @@ public static class ServiceOptions
         : Readiness.Owns(label) ? Readiness.Targets[0]
         : Liveness.Owns(label) ? Liveness.Targets[0]
         : null;
+
+    private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>
+        new("name", text => isValid(text) ? new(text) : new("", expected)) { Empty = "" };
 
     private static ServiceOption<T> Add<T>(ServiceOption<T> option)
     {

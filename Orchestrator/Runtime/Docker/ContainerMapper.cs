@@ -20,7 +20,7 @@ internal static class ContainerMapper
     public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api)
     {
         var spec = task.Container;
-        return new Engine.CreateContainerParameters
+        var body = new Engine.CreateContainerParameters
         {
             Name = task.Name,
             Image = spec.Image,
@@ -39,6 +39,7 @@ internal static class ContainerMapper
             ExposedPorts = ExposedPorts([.. task.HostPorts, .. SharesNetwork(task) ? [] : task.OwnPorts]),
             HostConfig = Host(task, api),
         };
+        return EngineSecurity.AddTo(body, task);
     }
 
     /// <summary>Adds the networks that the task joins.</summary>
@@ -99,7 +100,8 @@ internal static class ContainerMapper
     /// <summary>Each by itself; not the file of name servers, which only the other's networks lead to.</summary>
     private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
         from mount in mounts
-        where !IsResolver(mount) && mount.Type is "bind" or "volume"
+        where !IsResolver(mount) && mount.Destination != ServiceAccountFolder.MountPoint
+            && mount.Type is "bind" or "volume"
         let source = mount.Type == "volume" ? mount.Name : mount.Source
         select $"{source}:{mount.Destination}:{(readOnly || !mount.RW ? "ro" : "rw")}";
 
@@ -126,7 +128,6 @@ internal static class ContainerMapper
             ReadonlyRootfs = spec.ReadOnly,
             CapAdd = OrNull(spec.CapabilityAdd),
             CapDrop = OrNull(spec.CapabilityDrop),
-            SecurityOpt = spec.NoNewPrivileges ? ["no-new-privileges"] : null,
             GroupAdd = OrNull(spec.Groups),
             NetworkMode = task.NodeNetwork,
             Binds = OrNull([.. Resolver(task), .. TaskFileMounts.Binds(task.Files)]),

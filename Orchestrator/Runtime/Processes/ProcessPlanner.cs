@@ -16,6 +16,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     {
         var spec = task.Container;
         Unsupported.Check(spec, space);
+        Unsupported.Check(task.Privileges, spec.Profiles);
         CheckLimits(task.Limits);
         var account = Account(spec);
         var env = Environment(task, account, ports);
@@ -91,6 +92,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             $"SWARMNET_TASK_NAME={task.Name}",
             $"SWARMNET_SERVICE_NAME={task.ServiceName}",
             .. FolderVariables(task.Files),
+            .. task.Privileges.ServiceAccount is { } folder ? folder.Variables(folder.FilesPath) : [],
         ];
         var listening = HostPorts.Variables([.. ports, .. task.OwnPorts.Select(Own)]);
         foreach (var variable in first.Concat(listening).Concat(task.Container.Env))

@@ -62,6 +62,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
             var account = planner.Account(task.Container);
             task.Files?.GiveTo(account?.User ?? Native.EffectiveUser(), account?.Group ?? 0);
             task.Files?.AllowExecution();
+            task.Privileges.ServiceAccount?.GiveTo(account?.User ?? Native.EffectiveUser());
             var directory = _states.At(id);
             Directory.CreateDirectory(
                 directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);

@@ -31,6 +31,17 @@ internal static class Unsupported
             && dns.Options.IsEmpty), "DNS settings without networks");
     }
 
+    /// <inheritdoc cref="Check(ContainerSpec, SpacePlan)"/>
+    internal static void Check(TaskPrivileges privileges, SecurityProfiles? profiles)
+    {
+        Refuse(privileges.Privileged, "privileged mode");
+        Refuse(!privileges.Devices.IsEmpty, "device mappings");
+        Refuse(privileges.HostPid, "a choice of PID namespace");
+        Refuse(profiles?.Seccomp is not null, "seccomp settings");
+        Refuse(profiles?.AppArmor is not null || privileges.AppArmorProfile.Length > 0, "AppArmor settings");
+        Refuse(profiles?.SeLinux is not null, "SELinux settings");
+    }
+
     [DoesNotReturn]
     internal static void Reject(string message) => throw new RuntimeException(RuntimeFailure.Rejected, message);
 

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Secrets;
@@ -41,6 +40,7 @@ internal static class ContainerSpecMapper
                 new Ulimit { Name = ulimit.Name ?? "", Soft = ulimit.Soft, Hard = ulimit.Hard }),
             OomScoreAdj = dto.OomScoreAdj,
             NoNewPrivileges = dto.Privileges?.NoNewPrivileges ?? false,
+            Profiles = PrivilegesMapper.Read(dto.Privileges),
             Secrets = Wire.List(dto.Secrets, TaskFileMapper.Read),
             Configs = Wire.List(dto.Configs, TaskFileMapper.Read),
         };
@@ -74,7 +74,7 @@ internal static class ContainerSpecMapper
         Ulimits = Wire.ListOrNull(spec.Ulimits, ulimit =>
             new UlimitDto { Name = ulimit.Name, Soft = ulimit.Soft, Hard = ulimit.Hard }),
         OomScoreAdj = spec.OomScoreAdj,
-        Privileges = spec.NoNewPrivileges ? new PrivilegesDto { NoNewPrivileges = true } : null,
+        Privileges = PrivilegesMapper.Write(spec),
         Secrets = Wire.ListOrNull(spec.Secrets, TaskFileMapper.Reference<SecretReferenceDto>),
         Configs = Wire.ListOrNull(spec.Configs, TaskFileMapper.Reference<ConfigReferenceDto>),
     };
@@ -83,17 +83,7 @@ internal static class ContainerSpecMapper
     {
         if (dto.Isolation is not (null or "" or DefaultIsolation))
             throw ApiException.Bad($"ContainerSpec.Isolation: only '{DefaultIsolation}' exists on Linux");
-        if (dto.Privileges is { } privileges && IsSet(privileges))
-            throw ApiException.NotImplemented("ContainerSpec.Privileges: credential specs, SELinux, seccomp and "
-                + "AppArmor settings are not available yet");
     }
-
-    private static bool IsSet(PrivilegesDto privileges) =>
-        IsSet(privileges.CredentialSpec) || IsSet(privileges.SeLinuxContext)
-        || IsSet(privileges.Seccomp) || IsSet(privileges.AppArmor);
-
-    private static bool IsSet(JsonElement? value) =>
-        value is { ValueKind: JsonValueKind.Object } set && set.EnumerateObject().Any();
 
     private static HealthCheck Health(HealthcheckDto dto) => new()
     {

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 
@@ -17,6 +18,18 @@ internal static class KeptDetails
         var (container, known) = (sent.TaskTemplate?.ContainerSpec, stored.Template.Container);
         KeepPins(container?.Secrets, known.Secrets);
         KeepPins(container?.Configs, known.Configs);
+        KeepPrivileges(container?.Privileges, known);
+    }
+
+    /// <summary>Clients before API 1.44 send only CredentialSpec and SELinuxContext, even if they are null.</summary>
+    private static void KeepPrivileges(PrivilegesDto? sent, ContainerSpec stored)
+    {
+        if (sent is not { CredentialSpec.ValueKind: JsonValueKind.Null, NoNewPrivileges: null }
+            || PrivilegesMapper.Write(stored) is not { } known)
+            return;
+        sent.NoNewPrivileges = known.NoNewPrivileges;
+        sent.Seccomp ??= known.Seccomp;
+        sent.AppArmor ??= known.AppArmor;
     }
 
     private static void KeepPorts(ServiceSpecDto sent, ServiceSpec stored)

@@ -2,6 +2,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Services.Specs;
 
@@ -11,6 +12,8 @@ internal static class OptionSupport
     public static void Require(ManagerContext manager, ServiceSpec spec)
     {
         var state = manager.State;
+        if (spec.Template.Container.Profiles is not null)
+            ClusterLevel.Require(manager, Formats.Teams, "seccomp, AppArmor and SELinux settings");
         foreach (var option in OptionRules.Active(spec))
         {
             var ability = option.RequiredNetworkAbility;

@@ -101,6 +101,12 @@ internal static class PrettyService
         text.Line("Stop grace period", container.StopGracePeriod is { } grace ? DurationSyntax.Format(grace) : null, 1);
         text.List("Capabilities added", container.CapabilityAdd, 1);
         text.List("Capabilities dropped", container.CapabilityDrop, 1);
+        text.Line("No new privileges", container.Privileges?.NoNewPrivileges == true ? "true" : null, 1);
+        text.Line("Seccomp", container.Privileges?.Seccomp?.Mode, 1);
+        text.Line("AppArmor", container.Privileges?.AppArmor?.Mode, 1);
+        if (container.Privileges?.SeLinuxContext is { } label)
+            text.Line(
+                "SELinux", label.Disable ? "disabled" : $"{label.User}:{label.Role}:{label.Type}:{label.Level}", 1);
         text.Line("Health check", Joined(container.Healthcheck?.Test), 1);
         text.List("Hosts", container.Hosts, 1);
         foreach (var mount in container.Mounts ?? [])

@@ -1,0 +1,37 @@
+using Orchestrator.Model;
+using Orchestrator.Security.Access;
+using Orchestrator.Serialization;
+
+namespace Orchestrator.Api.Services.Privileges;
+
+/// <summary>Decides <see cref="ServiceSpec.Restrictions"/>. Pure.</summary>
+internal static class AuthorRestrictions
+{
+    private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
+    private static readonly Permission Processes = new(Verb.Use, HostNeeds.ProcessRuntime);
+
+    public static HostRestrictions Of(Caller caller, string space) =>
+        (caller.Has(Mounts, space) ? 0 : HostRestrictions.NoHostVolumes)
+        | (caller.Has(Processes, space) ? 0 : HostRestrictions.NoProcessRuntime);
+
+    /// <summary>
+    /// Restrictions outlast a change by an administrator, because the tasks still run what the restricted author chose.
+    /// </summary>
+    /// <param name="lacked">by the caller</param>
+    /// <param name="next">has restrictions only if it comes from a stored revision</param>
+    public static HostRestrictions After(HostRestrictions lacked, ServiceSpec? old, ServiceSpec next)
+    {
+        if (old is null)
+            return lacked;
+        var kept = old.Restrictions;
+        if (kept.HasFlag(HostRestrictions.NoHostVolumes) && !Canonical.Same(MountsOf(old), MountsOf(next)))
+            kept &= ~HostRestrictions.NoHostVolumes;
+        if (lacked == HostRestrictions.None)
+            return kept | next.Restrictions;
+        var onlyScales = Canonical.Same(old, next with { Mode = old.Mode, Restrictions = old.Restrictions });
+        return kept | next.Restrictions | (onlyScales ? 0 : lacked);
+    }
+
+    private static ContainerSpec MountsOf(ServiceSpec spec) =>
+        new() { Image = "", Mounts = spec.Template.Container.Mounts };
+}

@@ -1,0 +1,21 @@
+using Orchestrator.Model.Options;
+
+namespace Orchestrator.Runtime;
+
+/// <summary>A task's access to its host and to the API, beyond its container spec.</summary>
+public sealed record TaskPrivileges
+{
+    public bool Privileged { get; init; }
+
+    public bool HostPid { get; init; }
+
+    public ImmutableArray<HostDeviceMapping> Devices { get; init; } = [];
+
+    /// <summary>Empty for none.</summary>
+    public string AppArmorProfile { get; init; } = "";
+
+    public Model.HostRestrictions Restrictions { get; init; }
+
+    /// <summary>Null without a service account.</summary>
+    public ServiceAccountFolder? ServiceAccount { get; init; }
+}

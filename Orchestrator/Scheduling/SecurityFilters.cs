@@ -1,0 +1,71 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Scheduling.Explaining;
+
+namespace Orchestrator.Scheduling;
+
+/// <summary>The filters for a service's security context, service account and restrictions.</summary>
+internal static class SecurityFilters
+{
+    public static NodeFilter ProcessRuntime { get; } = new(
+        "process runtime", FilterScope.Fixed,
+        (group, candidate) => !Excludes(group.Request.Restrictions, candidate.Node),
+        (_, n) => $"no permission for the process runtime on {NodeFilters.Nodes(n)}")
+    {
+        Wakes = WakeEvents.NodeReady,
+        Detail = (_, _) => new(
+            "the node runs tasks as processes, and the service's author lacks the permission \"use process-runtime\"",
+            "use a node with a Docker engine, or create the service again with that permission"),
+    };
+
+    public static NodeFilter Version { get; } = new(
+        "security context", FilterScope.Fixed,
+        (group, candidate) => !group.Request.Needs.HasFlag(AgentAbilities.Teams)
+            || candidate.Node.Description.Abilities.HasFlag(AgentAbilities.Teams),
+        (_, n) => $"swarmnet is too old on {NodeFilters.Nodes(n)}")
+    {
+        Wakes = WakeEvents.NodeReady,
+        Detail = (group, candidate) => RefusalDetails.Version(
+            candidate, NewFeature(group.Request.Spec, group.Request.Restrictions) ?? "namespaces"),
+    };
+
+    public static NodeFilter HostAccess { get; } = new(
+        "host access", FilterScope.Fixed,
+        (group, candidate) => Denied(group, candidate) == AgentAbilities.None,
+        (group, n) => $"{NodeAllowances.Format(group.Request.Needs)} not allowed on {NodeFilters.Nodes(n)}")
+    {
+        Wakes = WakeEvents.NodeReady,
+        Detail = (group, candidate) => HostAccessDetail(NodeAllowances.Format(Denied(group, candidate)), candidate),
+    };
+
+    public static bool Excludes(HostRestrictions restrictions, Node node) =>
+        restrictions.HasFlag(HostRestrictions.NoProcessRuntime)
+        && node.Description.Runtime == NodeDescription.ProcessRuntime;
+
+    public static AgentAbilities RequiredAbilities(ServiceSpec spec, HostRestrictions restrictions) =>
+        NewFeature(spec, restrictions) is null
+            ? AgentAbilities.None
+            : AgentAbilities.Teams | NodeAllowances.RequiredBy(spec.Labels)
+                | (ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? AgentAbilities.TaskFiles : 0);
+
+    /// <summary>The first feature of the spec that an older agent would ignore.</summary>
+    private static string? NewFeature(ServiceSpec spec, HostRestrictions restrictions) =>
+        spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0
+            ? "seccomp, AppArmor and SELinux settings"
+        : NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None ? "privileged tasks, devices and host PID"
+        : ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? "service accounts"
+        : restrictions.HasFlag(HostRestrictions.NoHostVolumes)
+            && spec.Template.Container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 })
+            ? "named volumes for users without the permission \"use host-mount\""
+        : null;
+
+    private static AgentAbilities Denied(SpecialNodes group, Candidate candidate) =>
+        group.Request.Needs & ~candidate.Node.Description.Abilities
+        & (AgentAbilities.AllowsPrivileged | AgentAbilities.AllowsDevices | AgentAbilities.AllowsHostPid);
+
+    private static RefusalDetail HostAccessDetail(string denied, Candidate candidate) =>
+        candidate.Node.Description.Runtime == NodeDescription.ProcessRuntime
+            ? new($"requires {denied}, which the process runtime does not support", "use a node with a Docker engine")
+            : new($"requires {denied}, which the node does not allow",
+                $"start the node's daemon with {NodeAllowances.Flag} {denied}");
+}
