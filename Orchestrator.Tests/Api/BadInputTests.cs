@@ -168,7 +168,7 @@ public sealed class BadInputTests
     [TestCase(""" "CapabilityAdd":[""] """, 400, "is not a valid name")]
     [TestCase(""" "Secrets":[{}] """, 400, "malformed secret reference: both ID and name are required")]
     [TestCase(""" "Configs":[{}] """, 400, "malformed config reference: both ID and name are required")]
-    [TestCase(""" "Privileges":{"Seccomp":{"Mode":"unconfined"} } """, 501, "ContainerSpec.Privileges")]
+    [TestCase(""" "Privileges":{"CredentialSpec":{"File":"a"} } """, 501, "ContainerSpec.Privileges")]
     [TestCase(""" "Isolation":"hyperv" """, 400, "ContainerSpec.Isolation")]
     [TestCase(""" "Mounts":[{"Type":"bind","Source":"/a"}] """, 400, "a mount has no Target")]
     [TestCase(""" "Mounts":[{"Target":"/a"}] """, 400, "ContainerSpec.Mounts.Type: unknown value ''")]

@@ -22,7 +22,7 @@ public sealed class ContractTests
         typeof(CaConfigDto), typeof(TaskDefaultsDto), typeof(EncryptionConfigDto), typeof(SwarmInitDto),
         typeof(SwarmJoinDto), typeof(UnlockKeyDto), typeof(NetworkCreateDto), typeof(IpamDto), typeof(IpamPoolDto),
         typeof(ConfigFromDto), typeof(TaskFileSpecDto), typeof(SecretReferenceDto), typeof(ConfigReferenceDto), typeof(FileTargetDto),
-        typeof(HookSpecDto),
+        typeof(HookSpecDto), typeof(SeccompDto), typeof(AppArmorDto), typeof(SeLinuxContextDto),
     ];
 
     private static IEnumerable<Type> Contracts => typeof(WireJson).Assembly.GetTypes()

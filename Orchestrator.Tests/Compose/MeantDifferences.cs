@@ -5,6 +5,7 @@ internal static class MeantDifferences
 {
     private const string Env = "ContainerSpec > Env[";
     private const string Mounts = "ContainerSpec > Mounts: ";
+    private const string SecurityContext = "the security context is applied, where Docker ignores it";
     private const string DotEnv = "the .env beside the file is read";
 
     private static readonly MeantDifference[] All =
@@ -15,6 +16,12 @@ internal static class MeantDifferences
         new("pihole-dotenv", Env, DotEnv),
         new("every-key", Mounts, "the service's tmpfs is there"),
         new("every-key", "> Ports", "a port on 127.0.0.1 is published on that address only"),
+        new("every-key", "Labels > swarmnet.devices", SecurityContext),
+        new("every-key", "Labels > swarmnet.pid", SecurityContext),
+        new("every-key", "Labels > swarmnet.privileged", SecurityContext),
+        new("every-key", "> Privileges", SecurityContext),
+        new("nfs-volume", "> Privileges", SecurityContext),
+        new("warnings", "Labels > swarmnet.pid", SecurityContext),
         new("mattermost-env", Mounts, "the service's tmpfs is there"),
         new("gitlab", Mounts, "shm_size is the size of /dev/shm"),
         new("merge-networks", "Aliases", "lists are joined, as the specification says"),

@@ -80,7 +80,7 @@ internal sealed class TaskFileStore(string root)
             if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
                 throw new RuntimeException(RuntimeFailure.NotYet,
                     $"waiting for a token of service account {name}: see swarmnet service-account ls");
-            var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), _tokens.Hosts.FirstOrDefault(""));
+            var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), string.Join(',', _tokens.Hosts));
             try
             {
                 MakeRoot();

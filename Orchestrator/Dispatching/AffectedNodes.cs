@@ -17,7 +17,7 @@ internal static class AffectedNodes
         {
             switch (key.Table)
             {
-                case Table.Access when HasOtherApiEndpoint(before.Access, change.Snapshot.Access):
+                case Table.AccessSettings when HasOtherApiEndpoint(before.Access, change.Snapshot.Access):
                     return null;
                 case Table.Clusters:
                     return null;

@@ -19,8 +19,16 @@ internal sealed class SessionTokens(NodeId node, Func<StateSnapshot, ImmutableAr
     /// <summary>The parts of the state that the last set was made from, compared by reference.</summary>
     private object?[] _inputs = [];
 
-    /// <summary>Null while no task of the node has a token.</summary>
-    public DateTimeOffset? RenewAt => _sent.Tokens.IsEmpty ? null : _issuedAt + RenewalInterval;
+    /// <returns>null while no task of the node has a token</returns>
+    public ITimer? WakeAtRenewal(TimeProvider time, Action wake)
+    {
+        if (_sent.Tokens.IsEmpty)
+            return null;
+        // The lower bound prevents a busy loop while the session cannot send, such as while its node counts as down.
+        var wait = (_issuedAt + RenewalInterval - time.GetUtcNow()).Ticks;
+        var due = TimeSpan.FromTicks(Math.Clamp(wait, TimeSpan.TicksPerSecond, RenewalInterval.Ticks));
+        return time.CreateTimer(_ => wake(), null, due, Timeout.InfiniteTimeSpan);
+    }
 
     /// <returns>null if the agent's tokens are up to date</returns>
     public TaskTokenSet? Next(StateSnapshot state, DateTimeOffset now)

@@ -166,7 +166,7 @@ public sealed record Assignment
     /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(18)] public string Namespace { get; init; } = "";
 
-    [Key(24)] public HostRestrictions Restrictions { get; init; }
+    [Key(19)] public HostRestrictions Restrictions { get; init; }
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Model;
 
-/// <summary>The seccomp, AppArmor and SELinux settings of a container. Null members mean the engine's default.</summary>
+/// <summary>The seccomp, AppArmor and SELinux settings of a container. Null means the engine's default.</summary>
 [MessagePackObject]
 public sealed record SecurityProfiles
 {

@@ -7,7 +7,7 @@ namespace Orchestrator.Runtime;
 /// The files of a task's service account on this host. The directories always belong to the daemon: a task that could
 /// put a link into them would have the daemon write elsewhere.
 /// </summary>
-/// <param name="Host">the first address of the API when the task is prepared</param>
+/// <param name="Host">the API's addresses when the task is prepared, separated by commas</param>
 public sealed record ServiceAccountFolder(string Path, string Host = "")
 {
     /// <summary>The directory is mounted, not its files, so that a container sees a replaced token.</summary>
@@ -46,7 +46,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
         Replace("namespace", space, isSecret: false);
     }
 
-    /// <summary>Replaces each changed file atomically. The token is last, so its reader finds the matching CA.</summary>
+    /// <summary>Replaces each changed file atomically: the token last, so its reader finds the matching CA.</summary>
     /// <exception cref="IOException">the host refuses it</exception>
     public void Write(string token, TaskTokenSet set)
     {

@@ -87,21 +87,19 @@ internal static class ServicePrivileges
         {
             if (old is not null)
                 RequireControl(caller, state, old);
-            guards.AddRange(RequireControl(caller, state, next).Skip(1).Select(Change.Require));
+            RequireControl(caller, state, next);
         }
 
         var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
         if (state.Access is { } access)
         {
-            // A transaction cannot require that no sidecar exists, so one shared row orders the two kinds of writes.
-            if (lacked != HostRestrictions.None && !Dependencies.Of(next.Spec).IsEmpty)
-                guards.Add(Change.Update(access));
-            if (GainsAccess(state, old, next))
-            {
+            var gainsAccess = GainsAccess(state, old, next);
+            if (gainsAccess)
                 RequireTrustedSidecars(caller, state, next);
-                guards.Add(Change.Require(access));
-            }
+            // A transaction cannot require that a sidecar or its source is absent, so a shared row orders these writes.
+            if (gainsAccess || (lacked != HostRestrictions.None && !Dependencies.Of(next.Spec).IsEmpty))
+                guards.Add(Change.Update(access));
         }
 
         foreach (var guard in guards)
@@ -122,11 +120,10 @@ internal static class ServicePrivileges
         });
 
     /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sidecars.</summary>
-    /// <returns>the services that were checked, the given one first</returns>
-    private static List<Service> RequireControl(Caller caller, StateSnapshot state, Service service)
+    private static void RequireControl(Caller caller, StateSnapshot state, Service service)
     {
         if (caller.Has(Unchecked))
-            return [];
+            return;
         var group = ServiceReach.Closure(
             service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sidecars(state, member)));
         foreach (var member in group)
@@ -145,8 +142,6 @@ internal static class ServicePrivileges
             foreach (var task in ServiceReach.LiveTasks(state, member))
                 Require(caller, member.Spec, ServiceReach.NeedsOnNode(state, task), subject);
         }
-
-        return group;
     }
 
     private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostNeed> needs, string subject)

@@ -31,8 +31,8 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
         foreach (var option in service.Texts(key))
             try
             {
-                var place = option.Place;
-                if (!options.Add(option.Text, path => sources.ReadText(sources.FullPath(path, place.Source.Folder), place)))
+                var (place, folder) = (option.Place, option.Place.Source.Folder);
+                if (!options.Add(option.Text, path => sources.ReadText(sources.FullPath(path, folder), place)))
                     service.Warning(
                         key, $"\"{Shown.Short(option.Text)}\" has no effect: use {SecurityOptions.Known}", place);
             }

@@ -153,6 +153,7 @@ internal static class HostNeeds
     [
         .. DaemonPorts,
         (uint)(state.Cluster?.Spec.DataPort ?? Defaults.DataPort),
+        (uint)(state.Cluster?.Spec.DataPort ?? Defaults.DataPort) + 1, // VXLAN inside WireGuard
         .. state.Nodes.Values.Where(node => node.ManagerAddress.Length > 0).Select(node => PortOf(node.ManagerAddress)),
         // The API may be behind a load balancer's port 443, which is not a port of the nodes.
         .. (state.Access?.Addresses ?? []).Select(PortOf).Where(number => number != Https),

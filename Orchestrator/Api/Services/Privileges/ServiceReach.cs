@@ -27,7 +27,7 @@ internal static class ServiceReach
         if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
             yield break;
         if (node.Runtime == NodeDescription.ProcessRuntime)
-            yield return new(HostNeeds.ProcessRuntime, $"a task on node {node.Hostname}, which runs tasks as processes");
+            yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         // The agent refuses such volumes to a restricted task, and its author must be able to correct the service.
         if (node.Volumes is null || state.SpecOf(task).Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;

@@ -49,16 +49,7 @@ internal static class PrivilegesMapper
         : new PrivilegesDto
         {
             NoNewPrivileges = spec.NoNewPrivileges,
-            Seccomp = spec.Profiles?.Seccomp switch
-            {
-                null => null,
-                SeccompMode.Default => new() { Mode = SeccompDto.Default },
-                SeccompMode.Unconfined => new() { Mode = SeccompDto.Unconfined },
-                SeccompMode.Custom => new()
-                {
-                    Mode = SeccompDto.Custom, Profile = Encoding.UTF8.GetBytes(spec.Profiles.SeccompProfile),
-                },
-            },
+            Seccomp = spec.Profiles?.Seccomp is { } seccomp ? Write(seccomp, spec.Profiles.SeccompProfile) : null,
             AppArmor = spec.Profiles?.AppArmor is { } mode
                 ? new() { Mode = mode == AppArmorMode.Disabled ? AppArmorDto.Disabled : AppArmorDto.Default }
                 : null,
@@ -70,6 +61,13 @@ internal static class PrivilegesMapper
                 }
                 : null,
         };
+
+    private static SeccompDto Write(SeccompMode mode, string profile) => mode switch
+    {
+        SeccompMode.Default => new() { Mode = SeccompDto.Default },
+        SeccompMode.Unconfined => new() { Mode = SeccompDto.Unconfined },
+        SeccompMode.Custom => new() { Mode = SeccompDto.Custom, Profile = Encoding.UTF8.GetBytes(profile) },
+    };
 
     private static string Profile(SeccompMode? mode, byte[] profile)
     {

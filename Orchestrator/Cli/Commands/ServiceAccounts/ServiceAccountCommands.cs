@@ -47,8 +47,8 @@ internal static class ServiceAccountCommands
                 new("Services", "SERVICES", account => string.Join(", ", account.Services)),
             ],
             ["Name", "Roles", "Services"]);
-        view.Write(
-            run.Out, await run.Api.ListServiceAccountsAsync(ct), run.IsOn("--quiet") ? "{{.Name}}" : run.Text("--format"));
+        var format = run.IsOn("--quiet") ? "{{.Name}}" : run.Text("--format");
+        view.Write(run.Out, await run.Api.ListServiceAccountsAsync(ct), format);
         return ExitCode.Ok;
     }
 }
