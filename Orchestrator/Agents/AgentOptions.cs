@@ -26,6 +26,9 @@ public sealed record AgentOptions
     /// <summary>Beside those that the runtime knows of.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
+    /// <summary>See <see cref="Model.Options.NodeAllowances"/>.</summary>
+    public AgentAbilities AllowedHostAccess { get; init; }
+
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
     public FreeSpaceThreshold MinFreeDisk { get; init; }
 

@@ -102,6 +102,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
             case Step.Start start:
                 agent.Files.Require(task.TaskId, task.Assignment.Template.Container);
+                agent.Files.RequireAccount(task.Assignment);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
                 return null;
             case Step.Stop stop:
@@ -162,6 +163,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 Devices = GrantedResources.DevicesOf(task.Granted),
                 LogDriver = task.Template.LogDriver,
                 Shared = SourcesOf(task),
+                Privileges = PrivilegeGate.Grant(agent, task),
                 Files = agent.Files.Prepare(container, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,

@@ -20,6 +20,7 @@ using Orchestrator.Api.Nodes;
 using Orchestrator.Api.Placements;
 using Orchestrator.Api.Quotas;
 using Orchestrator.Api.Secrets;
+using Orchestrator.Api.ServiceAccounts;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tasks;
@@ -100,6 +101,7 @@ public static class ApiApplication
         new AuditEndpoint(context).Map(app);
         new UserEndpoints(context).Map(app);
         new RoleEndpoints(context).Map(app);
+        new ServiceAccountEndpoints(context).Map(app);
         new NamespaceEndpoints(context).Map(app);
         new AccessSettingsEndpoints(context).Map(app);
     }

@@ -2,6 +2,7 @@ using System.Net;
 using Orchestrator.Api;
 using Orchestrator.Consensus;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
 
@@ -33,6 +34,7 @@ public sealed record DaemonOptions
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
         "generic-resources", "insecure-registries", "log-level", "log-format",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
+        "allow-host-access",
     ];
 
     public string DataDirectory { get; init; } = "/var/lib/swarmnet";
@@ -86,6 +88,9 @@ public sealed record DaemonOptions
 
     /// <summary>What this host has beside CPU and memory, and beside what a Docker engine says.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
+
+    /// <summary>See <see cref="NodeAllowances"/>.</summary>
+    public AgentAbilities AllowedHostAccess { get; init; }
 
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
     public FreeSpaceThreshold MinFreeDisk { get; init; } = new(Percent: 5, Bytes: 1L << 30);
@@ -142,6 +147,8 @@ public sealed record DaemonOptions
             Reserve = ResourceOptions.Sum(Many(sources, "reserve", ResourceOptions.Reserve)),
             GenericResources =
                 ResourceOptions.Checked(Many(sources, "generic-resources", ResourceOptions.Generic)),
+            AllowedHostAccess = Many(sources, "allow-host-access", NodeAllowances.Parse)
+                .Aggregate(AgentAbilities.None, (all, one) => all | one),
             MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
             ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
             InsecureRegistries = new([.. Many(sources, "insecure-registries", OptionValues.InsecureRegistry)]),

@@ -12,6 +12,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _hello = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SessionTokens _tokens = new(session.Node, context.Outside.ApiHosts);
     private NodeDescription _description = new();
     private SessionFiles _files = new([]);
     private AssignmentView _view = AssignmentView.Nothing;
@@ -68,9 +69,11 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             {
                 await SendNetworksAsync(table, ct);
                 await SendFilesAsync(table.State, ct);
+                await SendTokensAsync(table.State, ct);
                 await SendAssignmentsAsync(table.State, ct);
                 await SendVolumeRemovalsAsync(table.State, ct);
             }
+            await using var renewal = _tokens.WakeAtRenewal(context.Outside.Time, session.Nudge);
             await session.NudgedAsync(ct);
         }
         await SayRemovedAsync(ct);
@@ -144,6 +147,13 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         if (!Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.TaskFiles))
             return;
         foreach (var set in _files.Next(state, session.Node))
+            await session.Outbound.Writer.WriteAsync(set, ct);
+    }
+
+    private async Task SendTokensAsync(StateSnapshot state, CancellationToken ct)
+    {
+        if (Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Teams)
+            && _tokens.Next(state, context.Outside.Now) is { } set)
             await session.Outbound.Writer.WriteAsync(set, ct);
     }
 

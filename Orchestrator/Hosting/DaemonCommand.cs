@@ -47,6 +47,8 @@ internal static class DaemonCommand
                 "Socket of the Docker engine (default unix:///var/run/docker.sock)"),
             ["engine-labels"] = SettingFlag(FlagSection.Node, "--engine-label", "label",
                 "Engine label for placement constraints, NAME=VALUE; repeatable"),
+            ["allow-host-access"] = SettingFlag(FlagSection.Node, "--allow-host-access", "list",
+                "Host access that tasks may have on this node: privileged, devices, host-pid (default none)"),
             ["reserve"] = SettingFlag(FlagSection.Resources, "--reserve", "resources",
                 "CPU and memory kept for the host and not offered to tasks: cpu=0.5,memory=512m (default none)"),
             ["generic-resources"] = SettingFlag(FlagSection.Resources, "--generic-resource", "resource",

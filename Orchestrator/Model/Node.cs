@@ -77,6 +77,9 @@ public sealed record NodeSpec
 [MessagePackObject]
 public sealed record NodeDescription
 {
+    /// <summary>The <see cref="Runtime"/> of a node that runs tasks as processes.</summary>
+    public const string ProcessRuntime = "process";
+
     [Key(0)] public string Hostname { get; init; } = "";
 
     [Key(1)] public Platform Platform { get; init; } = new();
@@ -152,6 +155,15 @@ public enum AgentAbilities
 
     /// <summary>It separates the volumes and networks of namespaces, and applies the whole security context.</summary>
     Teams = 4096,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Privileged"/>.</summary>
+    AllowsPrivileged = 8192,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Devices"/>.</summary>
+    AllowsDevices = 16384,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.HostPid"/>.</summary>
+    AllowsHostPid = 32768,
 }
 
 public enum NodeState

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Access;
 using Orchestrator.Api.Images;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
@@ -37,6 +38,11 @@ internal sealed class LeaderLoops
                 ManagerAddresses = () =>
                 [
                     .. node.Status.Membership.Members.Select(member => member.Address).Where(known => known.Length > 0),
+                ],
+                ApiHosts = state =>
+                [
+                    .. AccessSetup.HostsOf(state, self: null, context.Options.Hostname,
+                        context.Options.TlsHosts.FirstOrDefault()?.Port ?? Defaults.ApiPort),
                 ],
                 Incarnation = node.Status.Membership.Incarnation,
                 Term = leadership.Term,

@@ -83,6 +83,7 @@ internal sealed class RunningNode : IAsyncDisposable
             EngineLabels = context.Options.EngineLabels,
             Reserved = context.Options.Reserve,
             GenericResources = context.Options.GenericResources,
+            AllowedHostAccess = context.Options.AllowedHostAccess,
             MinFreeDisk = context.Options.MinFreeDisk,
             ImageGcFreeDisk = context.Options.ImageGcFreeDisk,
             DaemonVersion = HostDescription.Version,

@@ -127,6 +127,8 @@ public sealed record RuntimeTask(
     /// <summary>Its secrets and configs; null when it has none.</summary>
     public TaskFolder? Files { get; init; }
 
+    public TaskPrivileges Privileges { get; init; } = new();
+
     /// <summary>A secret: never logged.</summary>
     public string RegistryAuth { get; init; } = "";
 

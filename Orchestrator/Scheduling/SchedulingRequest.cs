@@ -33,6 +33,8 @@ internal sealed class SchedulingRequest
             | (spec.Template.Container.NamesFiles ? AgentAbilities.TaskFiles : 0)
             | (spec.Template.Container.NoNewPrivileges ? AgentAbilities.NoNewPrivileges : 0)
             | (TemplateExpander.HasConditions(spec.Template.Container) ? AgentAbilities.Conditions : 0);
+        Restrictions = spec.Restrictions | (state.Service(service)?.Spec.Restrictions ?? HostRestrictions.None);
+        Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
         Dependencies = Model.Dependencies.Of(spec);
         Strategy = ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
@@ -101,6 +103,8 @@ internal sealed class SchedulingRequest
     /// <summary>What its node's version of swarmnet must be able to do.</summary>
     public AgentAbilities Needs { get; }
 
+    public HostRestrictions Restrictions { get; }
+
     public ImmutableArray<string> Plugins { get; }
 
     public ImmutableArray<Dependency> Dependencies { get; }
@@ -128,13 +132,13 @@ internal sealed class SchedulingRequest
             var placement = Spec.Template.Placement;
             var isPlain = Constraints.IsEmpty && Wishes.IsEmpty && placement is null or { Spread.IsEmpty: true };
             isPlain = isPlain && Platforms.IsEmpty && Plugins.IsEmpty && Generic.IsEmpty && !NamesNetworks
-                && Needs == AgentAbilities.None;
+                && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None;
             var rest = isPlain ? "" : Joined(
                 Constraints.Select(constraint => constraint?.Text ?? ""), Wishes.Select(wish => wish.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"], [$"{(int)Needs}"]);
+                Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"], [$"{(int)Needs}/{(int)Restrictions}"]);
             return new PoolKey(Strategy, NanoCpus, MemoryBytes, rest);
         }
     }

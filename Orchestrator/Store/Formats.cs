@@ -101,6 +101,7 @@ public static class Formats
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
         { Namespace.Length: > 0 } => Teams,
+        { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,
         { Template.Container.NamesFiles: true } => Secrets,
         { Template.Networks.IsEmpty: false } => Networks,

@@ -44,6 +44,7 @@ internal static class DocumentedRoutes
     [
         .. Services(), .. Placement(), .. Volumes(), .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
+        .. ServiceAccountRoutes.Rows,
     ];
 
     private static RouteRow[] Services() =>

@@ -105,6 +105,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 case TaskFileSet set:
                     context.Worker.Apply(set);
                     break;
+                case TaskTokenSet set:
+                    context.Worker.Apply(set);
+                    break;
                 case AssignmentSet set:
                     Take(set);
                     break;

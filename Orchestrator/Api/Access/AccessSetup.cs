@@ -18,16 +18,19 @@ internal static class AccessSetup
     }
 
     /// <summary>The <c>tcp://</c> addresses for clients. Managers are assumed to use this one's port.</summary>
-    public static string[] HostsOf(StateSnapshot state, ApiContext api)
+    public static string[] HostsOf(StateSnapshot state, ApiContext api) =>
+        HostsOf(state, api.Node.Status.NodeId, api.Node.Engine.Hostname, api.TlsPort ?? Defaults.ApiPort);
+
+    /// <inheritdoc cref="HostsOf(StateSnapshot, ApiContext)"/>
+    public static string[] HostsOf(StateSnapshot state, NodeId? self, string hostname, int port)
     {
-        var (self, port) = (api.Node.Status.NodeId, api.TlsPort ?? Defaults.ApiPort);
         var addresses = state.Access?.Addresses is { IsEmpty: false } given
             ? given
             : state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager || node.Id == self)
                 .OrderBy(node => node.Id != self)
                 .Select(node => IPEndPoint.TryParse(node.ManagerAddress, out var cluster) ? cluster.Address : null)
                 .OfType<IPAddress>().Select(address => new IPEndPoint(address, port).ToString()).Distinct()
-                .DefaultIfEmpty($"{api.Node.Engine.Hostname}:{port}");
+                .DefaultIfEmpty($"{hostname}:{port}");
         return [.. addresses.Select(address => $"tcp://{address}")];
     }
 }

@@ -30,6 +30,7 @@ internal static class ServiceWrites
     {
         var service = New(manager, spec, "");
         var transaction = Transaction.Of([.. Creation(manager.State, service)]);
+        ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         var state = StateStore.After(manager.State, transaction, out var refusal);
         Invariant.Require(refusal is null,
             $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
@@ -141,6 +142,7 @@ internal static class ServiceWrites
         var state = manager.State;
         var changes = Following(
             state, old, Changed(state, old, spec), UpdateState.Updating, "", manager.Time.GetUtcNow());
+        ServicePrivileges.Preview(manager, state, changes);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
             ?? throw ApiException.Unavailable($"{refusal?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);

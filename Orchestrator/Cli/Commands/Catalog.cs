@@ -8,6 +8,7 @@ using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.ServiceAccounts;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Commands.Swarm;
@@ -76,6 +77,18 @@ internal static class Catalog
                     new("inspect", "Show the details of networks") { Build = NetworkInspect.Build },
                     new("rm", "Remove networks") { Aliases = ["remove"], Build = NetworkRemove.Build },
                     new("prune", "Remove all unused networks") { Build = NetworkPrune.Build },
+                ],
+            },
+            new("service-account", "Manage the API identities of services", CommandTopic.Resource)
+            {
+                Children =
+                [
+                    new("create", "Create a service account") { Build = ServiceAccountCommands.BuildCreate },
+                    new("ls", "List service accounts") { Aliases = ["list"], Build = ServiceAccountCommands.BuildList },
+                    new("rm", "Remove service accounts")
+                    {
+                        Aliases = ["remove"], Build = ServiceAccountCommands.BuildRemove,
+                    },
                 ],
             },
             new("volume", "Manage the local volumes of services", CommandTopic.Resource)
