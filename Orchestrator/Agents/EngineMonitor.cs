@@ -135,7 +135,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
             | AgentAbilities.CaRotation
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
-            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0),
+            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };
 
     private static NodeResources WithGeneric(NodeResources told, AgentOptions options) =>

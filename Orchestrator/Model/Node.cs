@@ -80,6 +80,9 @@ public sealed record NodeSpec
 [MessagePackObject]
 public sealed record NodeDescription
 {
+    /// <summary>The <see cref="Runtime"/> of a node that runs tasks as processes.</summary>
+    public const string ProcessRuntime = "process";
+
     [Key(0)] public string Hostname { get; init; } = "";
 
     [Key(1)] public Platform Platform { get; init; } = new();
@@ -158,6 +161,15 @@ public enum AgentAbilities
 
     /// <summary>It follows <see cref="TrustSettings"/>.</summary>
     CaRotation = 2048,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Privileged"/>.</summary>
+    AllowsPrivileged = 8192,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.Devices"/>.</summary>
+    AllowsDevices = 16384,
+
+    /// <summary>The daemon's settings allow <see cref="ServiceOptions.HostPid"/>.</summary>
+    AllowsHostPid = 32768,
 }
 
 public enum NodeState

@@ -87,6 +87,7 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeLabels,
             Detail = (_, candidate) => RefusalDetails.DiskFull(candidate),
         },
+        SecurityFilters.ProcessRuntime,
         new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
         {
             Wakes = WakeEvents.TaskEnds | WakeEvents.Capacity,
@@ -129,6 +130,8 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeLabels,
             Detail = (_, candidate) => RefusalDetails.PushedImages(candidate),
         },
+        SecurityFilters.Version,
+        SecurityFilters.HostAccess,
         new("secrets and configs", FilterScope.Fixed, GivesFiles,
             (_, n) => $"secrets and configs not supported on {Nodes(n)}")
         {
@@ -277,7 +280,6 @@ internal static class NodeFilters
     private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
         !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
-        : !Can(AgentAbilities.Teams, group, candidate) ? "namespaces"
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
             group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies);
 
@@ -300,5 +302,5 @@ internal static class NodeFilters
 
     private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
 
-    private static string Nodes(int count) => count == 1 ? "1 node" : $"{count} nodes";
+    public static string Nodes(int count) => count == 1 ? "1 node" : $"{count} nodes";
 }

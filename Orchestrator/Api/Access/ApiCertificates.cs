@@ -48,8 +48,8 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
             // A demoted manager keeps its certificate, so that clients can read why it refuses them.
             if (settings is null)
                 return issued?.Context ?? fallback.Current().ServerCertificateContext;
-            if (issued is not null && ReferenceEquals(issued.Settings, settings)
-                && (now - issued.At).Duration() < RenewAfter)
+            if (issued is not null && issued.Settings.CaCertificate == settings.CaCertificate
+                && issued.Settings.Addresses.SequenceEqual(settings.Addresses) && (now - issued.At).Duration() < RenewAfter)
                 return issued.Context;
             if (_issued.Count >= MaxAddresses)
                 _issued.Clear();

@@ -8,6 +8,7 @@ using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.ServiceAccounts;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Commands.Swarm;
@@ -78,6 +79,18 @@ internal static class Catalog
                     new("prune", "Remove all unused networks") { Build = NetworkPrune.Build },
                     new("share", "Share a network with other namespaces") { Build = NetworkShare.Build },
                     new("unshare", "Stop sharing a network") { Build = NetworkShare.BuildUnshare },
+                ],
+            },
+            new("service-account", "Manage the API identities of services", CommandTopic.Resource)
+            {
+                Children =
+                [
+                    new("create", "Create a service account") { Build = ServiceAccountCommands.BuildCreate },
+                    new("ls", "List service accounts") { Aliases = ["list"], Build = ServiceAccountCommands.BuildList },
+                    new("rm", "Remove service accounts")
+                    {
+                        Aliases = ["remove"], Build = ServiceAccountCommands.BuildRemove,
+                    },
                 ],
             },
             new("volume", "Manage the local volumes of services", CommandTopic.Resource)
