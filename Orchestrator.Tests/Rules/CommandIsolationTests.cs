@@ -8,15 +8,15 @@ namespace Orchestrator.Tests.Rules;
 public sealed class CommandIsolationTests
 {
     /// <summary>Only the context of a real process leads to these files. <c>SampleWeb</c> is not a CLI command.</summary>
-    private const string Adapters = "Browser|CredentialHelper|LocalDocker|OutputFile|SampleWeb|SecretFile|SecretPrompt";
+    private const string Adapters = "Browser|CredentialHelper|LocalDocker|OutputFile|PrivateFolder|SampleWeb|SecretFile|SecretPrompt|SshStream";
 
     [TestCase(
         $@"(Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
-        + @"|Path\.(Exists|GetTemp\w+)|(Directory|Drive|File|ProcessStart)Info|FileStream|FileSystemWatcher|(Dll|Library)Import|WithHostPaths",
+        + @"|Path\.(Exists|GetTemp\w+)|(Directory|Drive|File|ProcessStart)Info|FileStream|FileSystemWatcher|(Dll|Library)Import|WithHostPaths|new PrivateFolder",
         $"CliContext|{Adapters}", TestName = "Only_adapters_use_files_environment_and_processes")]
     [TestCase("Socket|(Tcp|Udp|Http|Registry)Client|ClientWebSocket|HttpClientHandler|SocketsHttpHandler", "ApiConnection|SampleWeb",
         TestName = "Only_the_API_connection_uses_the_network")]
-    [TestCase(@"ApiAddress\.Parse|new ApiAddress|Decorate|FixedAddress", "ApiAddress|ApiConnection|GlobalOptions",
+    [TestCase(@"ApiAddress\.Parse|new ApiAddress|Decorate|FixedAddress", "AddressSelection|ApiAddress|ApiConnection|CliApplication|ClusterContext",
         TestName = "Only_the_global_options_choose_the_daemon")]
     [TestCase("OfProcess|new CliContext", "CliApplication|CliContext", TestName = "Only_the_entry_point_creates_a_context")]
     public void Names_are_used_only_by_their_owners(string names, string owners)

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Completion;
+using Orchestrator.Cli.Contexts;
 
 namespace Orchestrator.Cli;
 
@@ -71,20 +73,47 @@ public static class CliApplication
         if (normal.HelpRequested)
             return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
         CheckCount(command, normal.Arguments.Count);
-        command.SetAction(async (parsed, token) =>
+        command.SetAction((parsed, token) => RunInContextsAsync(command, parsed, options, context, token));
+        var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
+        return InvokeAsync(command, command.Path, normal, parsing, ct);
+    }
+
+    private static Task<int> RunInContextsAsync(
+        CliCommand command, ParseResult parsed, GlobalOptions options, CliContext context, CancellationToken ct)
+    {
+        var words = command.Path.Split(' ');
+        if (words[0] == "context" && (options.Host ?? options.Namespace) is not null)
+            throw CliException.Usage(
+                $"the global --host and --namespace do not apply to \"swarmnet {command.Path}\"", null,
+                $"See: swarmnet {command.Path} --help");
+        if (words is ["context", _] or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook]
+            && context.FixedAddress is null)
+            return RunOnceAsync(options, context, needsDaemon: false);
+        var names = new AddressSelection(options, context).ContextName().Split(',');
+        if (names.Length == 1)
+            return RunOnceAsync(options, context, needsDaemon: true);
+        return MultiContextRun.Supports(command.Path)
+            ? MultiContextRun.RunAsync(names, options, context, (one, own) => RunOnceAsync(one, own, needsDaemon: true))
+            : throw CliException.Usage(
+                $"\"swarmnet {command.Path}\" cannot run in several contexts", null, "Choose one with --context NAME.");
+
+        async Task<int> RunOnceAsync(GlobalOptions globals, CliContext own, bool needsDaemon)
         {
-            using var invocation = new Invocation(command, parsed, context, options, options.Address(context));
+            using var invocation = new Invocation(command, parsed, own, globals);
+            if (needsDaemon && invocation.Address.Target is { Hosts: [var first, _, ..] }
+                && words[^1] is "init" or "join" or "leave" or "restore" or "log-level")
+                throw CliException.Usage(
+                    $"\"swarmnet {command.Path}\" acts on one host, but several managers are selected", null,
+                    $"Use --context default for this host, or name a manager: --context NAME --host tcp://{first}");
             try
             {
-                return await command.Run(invocation, token);
+                return await command.Run(invocation, ct);
             }
             catch (CliException e)
             {
                 throw invocation.Hints.Apply(e);
             }
-        });
-        var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
-        return InvokeAsync(command, command.Path, normal, parsing, ct);
+        }
     }
 
     private static Task<int> RunHostAsync(

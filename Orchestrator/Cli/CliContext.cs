@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Backups;
+using Orchestrator.Cli.Contexts;
 using Orchestrator.Cli.Credentials;
 using Orchestrator.Primitives;
 
@@ -54,6 +55,13 @@ public sealed record CliContext
     /// <inheritdoc cref="LocalDocker.RunAsync"/>
     internal Func<IReadOnlyList<string>, Stream, CancellationToken, Task<int>> RunDocker { get; init; } = (_, _, _) =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
+
+    /// <summary>Runs ssh with these arguments, and returns its standard input and output.</summary>
+    internal Func<IReadOnlyList<string>, Stream> StartSsh { get; private init; } = _ =>
+        throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: ssh");
+
+    internal Func<string, PrivateFolder> OpenFolder { get; private init; } = path =>
+        throw new CliException(ExitCode.Failed, $"this command is not allowed to use files: {path}");
 
     internal Func<string, bool> PathExists { get; private init; } = _ => false;
 
@@ -128,6 +136,7 @@ public sealed record CliContext
         RunHelper = (name, action, input, ct) =>
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
         RunDocker = LocalDocker.RunAsync,
+        StartSsh = SshStream.Start,
         OpenInput = Console.OpenStandardInput,
         OpenOutput = Console.OpenStandardOutput,
         OpenErrorOutput = Console.OpenStandardError,
@@ -138,12 +147,13 @@ public sealed record CliContext
         OwnsProcess = true,
     }.WithHostPaths();
 
-    /// <summary>Gives access to backup files and bind mount sources on the real file system.</summary>
+    /// <summary>Gives access to backup files, contexts and bind mount sources on the real file system.</summary>
     internal CliContext WithHostPaths() => this with
     {
         OpenFile = File.OpenRead,
         CreateFile = OutputFile.Create,
         CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
+        OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
         CreateFolder = path => Directory.CreateDirectory(path),
     };

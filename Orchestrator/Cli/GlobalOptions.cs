@@ -3,15 +3,21 @@ using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli;
 
-/// <summary>The flags that belong to no command, and the daemon that they select.</summary>
+/// <summary>The flags that belong to no command.</summary>
 internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 {
     public const string NamespaceVariable = "SWARMNET_NAMESPACE";
 
     /// <summary>For suggestions and completion.</summary>
-    public static readonly string[] Names = ["--host", "--namespace", "--help", "--version"];
+    public static readonly string[] Names = ["--host", "--context", "--namespace", "--help", "--version"];
 
     public string? Host { get; init; }
+
+    /// <summary>One name, or several with commas between them.</summary>
+    public string? Context { get; init; }
+
+    /// <summary>The command also runs in other contexts.</summary>
+    public bool IsOneOfSeveral { get; init; }
 
     public string? Namespace { get; init; }
 
@@ -20,10 +26,12 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
     public bool Version { get; init; }
 
     /// <summary>The flags that a suggested command needs in order to act on the same objects.</summary>
-    public string HintFlags => Namespace is null ? "" : $" --namespace {Namespace}";
+    public string HintFlags => (Context is null ? "" : $" --context {Context}")
+        + (Host?.StartsWith(SshAddress.Scheme, StringComparison.Ordinal) == true ? $" -H {Host}" : "")
+        + (Namespace is null ? "" : $" --namespace {Namespace}");
 
     /// <summary>Whether the flag may also follow a command that has no flag of that name.</summary>
-    public static bool MayFollowCommand(string name) => name is "--namespace";
+    public static bool MayFollowCommand(string name) => name is "--namespace" or "--context";
 
     public static GlobalOptions Read(IReadOnlyList<string> words)
     {
@@ -43,8 +51,12 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
         return options with { Rest = words.Skip(i).ToList() };
     }
 
-    public GlobalOptions With(string flag, string value) =>
-        flag == "--namespace" ? this with { Namespace = value } : this with { Host = value };
+    public GlobalOptions With(string flag, string value) => flag switch
+    {
+        "--namespace" => this with { Namespace = value },
+        "--context" => this with { Context = value },
+        _ => this with { Host = value },
+    };
 
     private static bool TakesValue(string name) => name is "-H" or "--host" || MayFollowCommand(name);
 
@@ -58,38 +70,10 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
             "before the command",
             Suggestions.DidYouMean(word, Names) ?? "See: swarmnet --help");
 
-    /// <summary>The flag over the environment over the default.</summary>
-    public ApiAddress Address(CliContext context)
-    {
-        var name = Namespace ?? (context.Variable(NamespaceVariable) is { Length: > 0 } text ? text : null);
-        return name is null
-            ? Daemon(context)
-            : Daemon(context) with
-            {
-                Namespace = CheckNamespace(name, Namespace is null ? $"in {NamespaceVariable}" : "in --namespace"),
-            };
-    }
-
     /// <summary>The name becomes part of every path, where ".." would select the default namespace.</summary>
     public static string CheckNamespace(string name, string where) =>
         name.Length > 0 && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-')
             ? name
             : throw CliException.Usage(
                 $"\"{name}\" is not a valid namespace: use lower-case letters, digits and hyphens", where);
-
-    private ApiAddress Daemon(CliContext context)
-    {
-        if (context.FixedAddress is { } address)
-            return Host is null ? address : throw CliException.Usage("--host is not available here");
-        var fromVariable = context.Variable(ApiAddress.Variable);
-        var text = Host ?? (string.IsNullOrEmpty(fromVariable) ? ApiAddress.Default : fromVariable);
-        try
-        {
-            return ApiAddress.Parse(text);
-        }
-        catch (FormatException e)
-        {
-            throw CliException.Usage(e.Message, Host is null ? $"in {ApiAddress.Variable}" : "in --host");
-        }
-    }
 }

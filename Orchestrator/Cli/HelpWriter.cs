@@ -64,8 +64,10 @@ internal static class HelpWriter
     /// <summary>Options that stand before the command.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Globals =>
     [
-        new("-H, --host address", "Daemon to connect to: unix:///path.sock or tcp://host:port\n"
+        new("-H, --host address", "Daemon to connect to: unix:///path.sock, tcp://host:port or ssh://user@host\n"
             + $"(default: {Client.ApiAddress.Variable} if set, otherwise {Client.ApiAddress.Default})"),
+        new("    --context name", "Cluster to connect to, or several as a,b; may also follow the command\n"
+            + $"(default: {Contexts.AddressSelection.ContextVariable} if set, otherwise the current context)"),
         new("    --namespace name", "Namespace of services, stacks, networks, volumes, secrets and configs; may also\n"
             + $"follow the command (default: {GlobalOptions.NamespaceVariable}, or that of the context or credential)"),
         new("-v, --version", "Print the client and daemon versions"),

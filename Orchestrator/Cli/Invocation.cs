@@ -2,17 +2,18 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Contexts;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli;
 
 /// <summary>One run of one command: its flags, its arguments, the daemon and the terminal.</summary>
-internal sealed class Invocation(
-    CliCommand command, ParseResult parsed, CliContext context, GlobalOptions globals, ApiAddress address)
+internal sealed class Invocation(CliCommand command, ParseResult parsed, CliContext context, GlobalOptions globals)
     : IDisposable
 {
     private ApiClient? _client;
+    private ApiAddress? _address;
 
     public CliContext Context => context;
 
@@ -20,7 +21,9 @@ internal sealed class Invocation(
 
     public TextWriter Error => context.Error;
 
-    public ApiAddress Address => address;
+    /// <summary>Chosen at the first use, so that a damaged context does not block the commands that repair it.
+    /// </summary>
+    public ApiAddress Address => _address ??= new AddressSelection(globals, context).Select();
 
     public GlobalOptions Globals => globals;
 
@@ -30,7 +33,7 @@ internal sealed class Invocation(
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 
     /// <summary>Opened at the first use.</summary>
-    public ApiClient Api => _client ??= new ApiClient(address, context.Clock);
+    public ApiClient Api => _client ??= new ApiClient(Address, context.Clock);
 
     public IReadOnlyList<string> Arguments => parsed.GetValue<string[]>(CliCommand.ArgumentsName) ?? [];
 
@@ -98,5 +101,9 @@ internal sealed class Invocation(
 
     private string InCommand => $"in \"swarmnet {command.Path}\"";
 
-    public void Dispose() => _client?.Dispose();
+    public void Dispose()
+    {
+        _client?.Dispose();
+        _address?.Transport?.Dispose();
+    }
 }

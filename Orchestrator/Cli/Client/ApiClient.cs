@@ -13,7 +13,7 @@ namespace Orchestrator.Cli.Client;
 /// </summary>
 public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposable
 {
-    private const int MaxBody = 256 * 1024 * 1024;
+    internal const int MaxBody = 256 * 1024 * 1024;
 
     private const string RegistryHeader = "X-Registry-Auth";
 
@@ -72,8 +72,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public async Task<Stream> StreamAsync(string path, CancellationToken ct)
     {
         using var timeout = new Deadline(Timeout, clock, ct);
-        var response = await GuardAsync(
-            token => Http.SendAsync(new HttpRequestMessage(HttpMethod.Get, Url(path)), token), timeout.Token, ct);
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
+        request.Options.Set(FailoverHandler.IsStream, true);
+        var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
         if (response.IsSuccessStatusCode)
             return await response.Content.ReadAsStreamAsync(ct);
         throw await GuardAsync(token => OnThreadAsync(() => Refusal(response, token), token), timeout.Token, ct);
@@ -113,6 +114,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
                 { "Sec-WebSocket-Protocol", protocol }, { "Sec-WebSocket-Key", WebSocketKey },
             },
         };
+        request.Options.Set(FailoverHandler.IsStream, true);
         using var timeout = new Deadline(Timeout, clock, ct);
         var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
         if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
@@ -158,7 +160,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
 
     private CliException Refusal(HttpResponseMessage response, CancellationToken ct)
     {
-        var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}");
+        var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}", address.Target);
         return address.Namespace is not null && LegacyErrors.IsUnknownRoute(error)
             ? ApiErrors.NoNamespaces(address)
             : error;

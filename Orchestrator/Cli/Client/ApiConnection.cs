@@ -1,4 +1,8 @@
+using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Orchestrator.Cli.Client;
 
@@ -9,17 +13,87 @@ internal static class ApiConnection
 
     public static HttpMessageInvoker Open(ApiAddress address)
     {
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectTimeout = ConnectTimeout,
-            ActivityHeadersPropagator = null,
-        };
+        if (address.Transport is { } shared)
+            return new HttpMessageInvoker(shared, disposeHandler: false);
+        var handler = NewHandler();
         if (address.SocketPath is { } path)
             handler.ConnectCallback = (_, _) => new(Connect(path));
         return new HttpMessageInvoker(address.Decorate(handler));
+    }
+
+    /// <summary>A connection to a Unix socket, without HTTP.</summary>
+    public static Stream OpenRaw(ApiAddress address)
+    {
+        try
+        {
+            return Connect(address.SocketPath!);
+        }
+        catch (SocketException e)
+        {
+            throw Explain(address, e);
+        }
+    }
+
+    public static HttpMessageHandler Through(Func<Stream> connect)
+    {
+        var handler = NewHandler();
+        handler.ConnectCallback = (_, _) => new(connect());
+        return handler;
+    }
+
+    public static HttpMessageHandler OverTls(TlsTarget target, TimeProvider clock)
+    {
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        trust.CustomTrustStore.ImportFromPem(target.CaCertificate);
+        var handler = NewHandler();
+        handler.ConnectCallback = (request, ct) => ConnectAsync(request.DnsEndPoint, ct);
+        handler.SslOptions.CertificateChainPolicy = trust;
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+            errors == SslPolicyErrors.None ? true : throw Untrusted(chain, errors);
+        if (target.Certificate is not null)
+            handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(
+                X509Certificate2.CreateFromPem(target.Certificate, target.Key), null, offline: true);
+        return new FailoverHandler(target, handler, clock);
+    }
+
+    private static CryptographicException Untrusted(X509Chain? chain, SslPolicyErrors errors) => new(
+        errors == SslPolicyErrors.RemoteCertificateNameMismatch ? "the certificate is not that of a swarmnet manager"
+        : chain?.ChainStatus is [{ Status: X509ChainStatusFlags.NotTimeValid }, ..]
+            ? "the manager's certificate has expired or is not yet valid: check the clocks"
+            : "the manager's certificate is signed by an unknown CA");
+
+    private static SocketsHttpHandler NewHandler() => new()
+    {
+        UseProxy = false,
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ConnectTimeout = ConnectTimeout,
+        ActivityHeadersPropagator = null,
+    };
+
+    /// <summary>TCP keepalive ends an idle stream 20 s after its manager has become unreachable.</summary>
+    private static async ValueTask<Stream> ConnectAsync(DnsEndPoint manager, CancellationToken ct)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(manager, ct);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 10);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 5);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
     private static NetworkStream Connect(string path)
@@ -43,6 +117,10 @@ internal static class ApiConnection
     /// <param name="error">what sending threw</param>
     public static CliException Explain(ApiAddress address, Exception error)
     {
+        if (address.Transport is not null && error is not TimeoutException)
+            return new CliException(
+                ExitCode.Unreachable, "the connection to the daemon failed",
+                $"at {address}: {error.GetBaseException().Message}");
         var cause = error as SocketException ?? error.GetBaseException() as SocketException;
         return cause?.SocketErrorCode switch
         {
@@ -56,6 +134,9 @@ internal static class ApiConnection
                     NotRunning(address, ReasonOf(address, cause)),
             SocketError.WouldBlock => NotAccepting(address),
             _ when cause is null && error is TimeoutException => Silent(address, error.Message),
+            _ when address.IsTcp => new CliException(
+                ExitCode.Unreachable, "the daemon closed the connection", $"at {address}: {(cause ?? error).Message}",
+                "If this port uses TLS, import a context, or set SWARMNET_CA_CERT and SWARMNET_TOKEN."),
             _ => NotRunning(address, (cause ?? error).Message),
         };
     }

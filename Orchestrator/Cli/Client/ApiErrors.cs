@@ -9,14 +9,16 @@ internal static class ApiErrors
 {
     private const string ForceLeave = "To leave anyway: swarmnet leave --force";
 
-    public static CliException From(HttpStatusCode status, ReadOnlySpan<byte> body, string where)
+    /// <param name="target">null unless the request went over TLS</param>
+    public static CliException From(
+        HttpStatusCode status, ReadOnlySpan<byte> body, string where, TlsTarget? target = null)
     {
         var error = Parse(body);
         var message = error?.Message?.Trim() is { Length: > 0 } text
             ? text
             : $"the daemon returned status {(int)status} without an error message";
         var code = error?.Code ?? LegacyErrors.CodeOf((int)status, message);
-        return new CliException(ExitCodeOf(status, code), message, where, HintOf(code))
+        return new CliException(ExitCodeOf(status, code), message, where, RemoteHintOf(code, target) ?? HintOf(code))
         {
             Status = (int)status,
             Code = code,
@@ -61,6 +63,16 @@ internal static class ApiErrors
         HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout => ExitCode.NotConverged,
         _ => ExitCode.Failed,
     };
+
+    private static string? RemoteHintOf(string code, TlsTarget? target) => target?.CredentialHint is null ? null
+        : code switch
+        {
+            ErrorCodes.Unauthenticated or ErrorCodes.RateLimited => target.CredentialHint,
+            ErrorCodes.Forbidden => "See your roles: swarmnet whoami",
+            ErrorCodes.NotManager or ErrorCodes.NotInCluster => "Connect to a manager.",
+            ErrorCodes.NoLeader => "A change may still be applied: check the state before you run the command again.",
+            _ => null,
+        };
 
     private static string? HintOf(string code) => code switch
     {

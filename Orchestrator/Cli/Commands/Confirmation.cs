@@ -6,6 +6,8 @@ internal static class Confirmation
     /// <exception cref="CliException">the answer is not yes; no answer is none</exception>
     public static async Task AskAsync(Invocation run, string question, CancellationToken ct)
     {
+        if (run.Globals.IsOneOfSeveral)
+            throw CliException.Usage("cannot ask for confirmation with several contexts", question, "Use --force.");
         run.Error.Write($"{question} [y/N] ");
         await run.Error.FlushAsync(ct);
         using var input = new StreamReader(run.Context.OpenInput());

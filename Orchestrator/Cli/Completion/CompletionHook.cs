@@ -1,5 +1,6 @@
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands;
+using Orchestrator.Cli.Contexts;
 
 namespace Orchestrator.Cli.Completion;
 
@@ -39,10 +40,15 @@ internal static class CompletionHook
         foreach (var (word, next) in typed.Rest.Zip(typed.Rest.Skip(1)))
             if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
                 typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
-        var address = (run.Globals with
+        var address = new AddressSelection(run.Globals with
         {
             Host = typed.Host ?? run.Globals.Host, Namespace = typed.Namespace ?? run.Globals.Namespace,
-        }).Address(run.Context);
+            Context = typed.Context ?? run.Globals.Context,
+        }, run.Context).Select();
+        // ssh might ask for a password in the middle of the command line.
+        using var transport = address.Transport;
+        if (address.Ssh is not null)
+            return [];
         using var api = new ApiClient(address, run.Context.Clock) { Timeout = Patience };
         return [.. await kind.ListNamesAsync(api, ct)];
     }

@@ -32,7 +32,7 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
         table.Add(selected.Select(column => column.Header).ToArray());
         foreach (var row in rows)
             table.Add(selected.Select(column => column.Value(row)).ToArray());
-        table.WriteTo(output);
+        table.WriteListTo(output);
     }
 
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows, string format)
@@ -45,7 +45,7 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
         table.Add(FormatOption.Render(template, format, headers, _schema).Split('\t'));
         foreach (var row in rows)
             table.Add(FormatOption.Render(template, format, ToJson(row), _schema).Split('\t'));
-        table.WriteTo(output);
+        table.WriteListTo(output);
     }
 
     private void WriteLines(TextWriter output, IReadOnlyList<T> rows, string format)

@@ -12,6 +12,15 @@ public sealed class TextTable
 
     public void Add(params string[] cells) => _rows.Add(cells);
 
+    /// <summary>For a command's only table, which is joined with those of other contexts.</summary>
+    public void WriteListTo(TextWriter output)
+    {
+        if (output is CollectedOutput { Rows: [] } collected)
+            collected.Rows = _rows;
+        else
+            WriteTo(output);
+    }
+
     public void WriteTo(TextWriter output)
     {
         var widths = Widths();

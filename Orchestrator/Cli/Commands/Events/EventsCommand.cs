@@ -54,7 +54,7 @@ internal static class EventsCommand
                     return ExitCode.Ok;
             }
             catch (Exception e) when (isOpen && !ct.IsCancellationRequested
-                && (e is IOException || (e is CliException && run.Now - lost < Patience)))
+                && (e is IOException || (e is CliException { Status: not (401 or 403) } && run.Now - lost < Patience)))
             {
                 // A manager that ends or restarts, or has no leader for a moment.
             }

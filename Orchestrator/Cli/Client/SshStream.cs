@@ -1,0 +1,133 @@
+using System.Diagnostics;
+using System.Text;
+
+namespace Orchestrator.Cli.Client;
+
+/// <summary>A connection through the standard input and output of the system's ssh.</summary>
+internal sealed class SshStream : Stream
+{
+    private const int MaxErrorLength = 2000;
+    private const int CommandNotFound = 127;
+
+    /// <summary>Ctrl-C goes to the whole process group, but <c>exec</c> needs the connection to forward it.</summary>
+    private const string Launcher = "trap '' INT QUIT; exec ssh \"$@\"";
+
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Process _process;
+    private readonly Stream _input;
+    private readonly Stream _output;
+    private readonly StringBuilder _errors = new();
+    private int _isDisposed;
+
+    private SshStream(Process process)
+    {
+        (_process, _input, _output) = (process, process.StandardInput.BaseStream, process.StandardOutput.BaseStream);
+        process.ErrorDataReceived += (_, line) => AddError(line.Data);
+        process.BeginErrorReadLine();
+    }
+
+    public override bool CanRead => true;
+
+    public override bool CanWrite => true;
+
+    public override bool CanSeek => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
+
+    public static Stream Start(IReadOnlyList<string> arguments) => new SshStream(
+        Process.Start(new ProcessStartInfo("/bin/sh", ["-c", Launcher, "sh", .. arguments])
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        })!);
+
+    public override int Read(byte[] buffer, int offset, int count) =>
+        ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        var count = await _output.ReadAsync(buffer, cancellationToken);
+        if (count == 0 && !buffer.IsEmpty)
+            await ThrowIfFailedAsync();
+        return count;
+    }
+
+    public override void Write(byte[] buffer, int offset, int count) =>
+        WriteAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
+
+    public override async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            await _input.WriteAsync(buffer, cancellationToken);
+        }
+        catch (IOException)
+        {
+            await ThrowIfFailedAsync();
+            throw;
+        }
+    }
+
+    public override void Flush()
+    {
+    }
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        {
+            _process.Kill();
+            _input.Dispose();
+            _output.Dispose();
+            _process.Dispose();
+        }
+        base.Dispose(disposing);
+    }
+
+    private void AddError(string? line)
+    {
+        lock (_errors)
+        {
+            _errors.AppendLine(line);
+            _errors.Remove(0, Math.Max(0, _errors.Length - MaxErrorLength));
+        }
+    }
+
+    private async Task ThrowIfFailedAsync()
+    {
+        int code;
+        try
+        {
+            // Also waits for the end of standard error, which a ControlPersist process may hold open.
+            using var limit = new CancellationTokenSource(ExitTimeout);
+            await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            code = _process.HasExited ? _process.ExitCode : 0;
+        }
+        catch (InvalidOperationException)
+        {
+            return; // disposed meanwhile
+        }
+        if (code == 0)
+            return;
+        lock (_errors)
+            throw new IOException($"ssh exited with code {code}\n{_errors.ToString().Trim()}" + code switch
+            {
+                CommandNotFound => "\nssh must be installed here, and swarmnet on the remote user's PATH.",
+                ExitCode.Usage => "\nThe remote swarmnet may be too old for ssh:// addresses.",
+                _ => "",
+            });
+    }
+}
