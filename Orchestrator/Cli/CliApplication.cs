@@ -86,7 +86,8 @@ public static class CliApplication
             throw CliException.Usage(
                 $"the global --host and --namespace do not apply to \"swarmnet {command.Path}\"", null,
                 $"See: swarmnet {command.Path} --help");
-        if (words is ["context", _] or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook]
+        if (words is ["context", _] or ["stack", "config"]
+                or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook]
             && context.FixedAddress is null)
             return RunOnceAsync(options, context, needsDaemon: false);
         var names = new AddressSelection(options, context).ContextName().Split(',');

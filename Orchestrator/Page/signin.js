@@ -6,6 +6,7 @@
 const Key = 'swarmnet-token';
 const Way = 'swarmnet-way';
 const News = 'swarmnet-news';
+const Login = 'swarmnet-login';
 
 /** Folder of the page: a proxy may have it anywhere. */
 export const base = new URL('.', document.baseURI);
@@ -18,7 +19,8 @@ export function storedToken() {
 function tokenIn(text) {
     const named = /[#?&]token=([^&\s]+)/.exec(text);
     const token = (named ? named[1] : text).trim();
-    return /^[\w-]+\.[\w-]+$/.test(token) ? token : '';
+    // A web UI token, a JSON web token, or the token of a user or service account.
+    return /^([\w-]+(\.[\w-]+){1,2}|swarmnet[_-][\w.-]+)$/.test(token) ? token : '';
 }
 
 /** Takes a token out of the address, where it would stay in the history. */
@@ -42,7 +44,7 @@ export async function signIn(token) {
         if (token === storedToken()) localStorage.removeItem(Key);
         return null;
     }
-    if (!answer.ok) throw new Error(`HTTP error ${answer.status}`);
+    if (!answer.ok) throw await errorOf(answer);
     localStorage.setItem(Key, token);
     return await answer.json();
 }
@@ -65,30 +67,85 @@ function open() {
     else location.replace(way?.startsWith(base.href) ? way : base);
 }
 
+async function errorOf(response) {
+    const body = await response.json().catch(() => null);
+    return new Error(body?.message ?? `HTTP error ${response.status}`);
+}
+
+/** The manager talks to the identity provider: the content security policy allows no other server. */
+async function requestSignIn(path, body) {
+    const options = body && { method: 'POST', body: JSON.stringify(body) };
+    const response = await fetch(new URL(`api/swarmnet/v1/sign-in${path}`, base), options);
+    if (!response.ok) throw await errorOf(response);
+    return await response.json();
+}
+
+async function redirectToProvider(provider) {
+    const RedirectUri = new URL('signin.html', base).href;
+    const { Url, State, Verifier } = await requestSignIn(`/${provider}/start`, { RedirectUri });
+    sessionStorage.setItem(Login, JSON.stringify({ provider, State, Verifier, RedirectUri }));
+    if (!location.pathname.endsWith('/signin.html')) sessionStorage.setItem(Way, location.href);
+    location.assign(Url);
+}
+
+/** Exchanges the code in the provider's redirect for a token, if this tab started the login. */
+async function tokenFromRedirect(query) {
+    const login = JSON.parse(sessionStorage.getItem(Login));
+    sessionStorage.removeItem(Login);
+    history.replaceState(history.state, '', location.pathname);
+    if (login?.State !== query.get('state')) throw new Error('this login was not started in this tab');
+    if (!query.has('code')) throw new Error(query.get('error_description') ?? query.get('error') ?? 'no code');
+    const { Verifier, RedirectUri } = login;
+    const grant = { Code: query.get('code'), Issuer: query.get('iss') ?? undefined, Verifier, RedirectUri };
+    return (await requestSignIn(`/${login.provider}/token`, grant)).Token;
+}
+
+async function showProviders(fail) {
+    // Without the list, a token can still be pasted.
+    const { Providers = [] } = await requestSignIn('').catch(() => ({}));
+    const list = document.getElementById('providers');
+    for (const provider of Providers) {
+        const button = list.appendChild(document.createElement('button'));
+        button.textContent = `Sign in with ${provider}`;
+        button.className = 'main';
+        button.addEventListener('click', () => redirectToProvider(provider).catch(fail));
+    }
+    list.hidden = Providers.length === 0;
+}
+
 function start(form) {
     const field = form.elements.token;
     const news = document.getElementById('news');
+    function fail(error) {
+        news.textContent = `Sign-in failed: ${error.message}. Try again.`;
+    }
     async function attempt(token) {
         news.textContent = 'Signing in…';
         try {
             if (await signIn(token)) open();
+            else if (token.startsWith('swarmnet'))
+                news.textContent =
+                    'This token is unknown, has expired or was revoked. Ask an administrator for a new one.';
             else
                 news.textContent =
                     'This token has expired or was revoked. Run “swarmnet ui” on a manager to get a new URL.';
         } catch (error) {
-            news.textContent = `Sign-in failed: ${error.message}. Try again.`;
+            fail(error);
         }
     }
     form.addEventListener('submit', event => {
         event.preventDefault();
         const token = tokenIn(field.value);
         if (token) attempt(token);
-        else news.textContent = 'This is not a valid token. Paste the full URL that “swarmnet ui” printed.';
+        else news.textContent = 'This is not a valid token. Paste your token, or the full URL from “swarmnet ui”.';
     });
     news.textContent = sessionStorage.getItem(News) ?? '';
     sessionStorage.removeItem(News);
+    const query = new URLSearchParams(location.search);
     const known = takeToken() || storedToken();
-    if (known) attempt(known);
+    if (query.has('state') && location.pathname.endsWith('/signin.html')) tokenFromRedirect(query).then(attempt, fail);
+    else if (known) attempt(known);
+    showProviders(fail);
     window.addEventListener('hashchange', () => {
         const token = takeToken();
         if (token) attempt(token);

@@ -60,7 +60,8 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
                 return response!;
             }
             _managers.Reject(host);
-            var mayRepeat = isRead || (failure.HadNoEffect && (response is null || request.Content is ByteArrayContent));
+            var mayRepeat = isRead
+                || (failure.HadNoEffect && (response is null || request.Content is ByteArrayContent));
             if (isLast || !mayRepeat)
                 return response ?? throw (mayRepeat
                     ? ManagerFailure.Unreachable(target, [failure])

@@ -45,8 +45,10 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     }
 
     /// <summary>A comma separates TCP addresses, but may be part of a socket's path.</summary>
-    public static string[] SplitHosts(string text) => text.StartsWith('/')
-        || text.StartsWith("unix:", StringComparison.Ordinal) ? [text] : text.Split(',', StringSplitOptions.TrimEntries);
+    public static string[] SplitHosts(string text) =>
+        text.StartsWith('/') || text.StartsWith("unix:", StringComparison.Ordinal)
+            ? [text]
+            : text.Split(',', StringSplitOptions.TrimEntries);
 
     /// <summary>For the routes that need no credential.</summary>
     public static ApiAddress ForSignIn(string name, ClusterContext saved, TimeProvider clock) =>

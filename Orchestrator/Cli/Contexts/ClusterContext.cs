@@ -31,7 +31,8 @@ internal sealed record ClusterContext
     [JsonIgnore]
     public bool HasCredential => (Certificate ?? Key ?? Token) is not null || Login is not null;
 
-    public ClusterContext WithoutCredential() => this with { Certificate = null, Key = null, Token = null, Login = null };
+    public ClusterContext WithoutCredential() =>
+        this with { Certificate = null, Key = null, Token = null, Login = null };
 
     /// <returns>null without a client certificate</returns>
     public DateTimeOffset? CertificateExpiry()
@@ -47,7 +48,7 @@ internal sealed record ClusterContext
             throw new FormatException($"from 1 to {MaxHosts} hosts are needed");
         var isTcp = Hosts.Select(host => ApiAddress.Parse(host ?? "").IsTcp).ToList().TrueForAll(tcp => tcp);
         if (!isTcp && (Hosts.Count > 1 || HasCredential || CaCertificate is not null))
-            throw new FormatException("a unix:// or ssh:// address takes no credential, CA certificate or further host");
+            throw new FormatException("a unix:// or ssh:// address takes no credential, CA or further host");
         if (CaCertificate is null && (HasCredential || Hosts.Count > 1 || ApiAddress.RequiresTls(Hosts[0])))
             throw new FormatException(HasCredential
                 ? "a credential is only sent over TLS, which needs the cluster's CA certificate"

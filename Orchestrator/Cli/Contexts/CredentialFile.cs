@@ -18,7 +18,9 @@ internal static class CredentialFile
             throw CliException.Usage($"{source} takes the path of a file, not its content");
         try
         {
-            using var file = path == "-" ? context.OpenInput() : context.OpenFile(Path.GetFullPath(path, context.Folder));
+            using var file = path == "-"
+                ? context.OpenInput()
+                : context.OpenFile(Path.GetFullPath(path, context.Folder));
             var bytes = new byte[MaxBytes + 1];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             return length <= MaxBytes ? parse(bytes[..length]) : throw new FormatException("it is larger than 1 MiB");

@@ -32,7 +32,8 @@ internal sealed class LoginRenewal(CliContext context, string name, ClusterConte
         return _login?.Token;
     }
 
-    private bool IsDue(SavedLogin login) => login.RefreshToken is not null && login.RenewAt <= context.Clock.GetUtcNow();
+    private bool IsDue(SavedLogin login) =>
+        login.RefreshToken is not null && login.RenewAt <= context.Clock.GetUtcNow();
 
     /// <summary>Providers end the whole login when a refresh token is used twice, hence the lock.</summary>
     private async Task<SavedLogin?> RenewAsync(CancellationToken ct)

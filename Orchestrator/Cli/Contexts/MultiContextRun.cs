@@ -58,7 +58,8 @@ internal static class MultiContextRun
         output.Finish();
         if (!output.IsListing || codes.Exists(code => code != ExitCode.Ok))
             foreach (var (index, name) in names.Index())
-                await context.Error.WriteLineAsync($"{name}: {(index < codes.Count ? Result(codes[index]) : "skipped")}");
+                await context.Error.WriteLineAsync(
+                    $"{name}: {(index < codes.Count ? Result(codes[index]) : "skipped")}");
         return codes.Where(code => code != ExitCode.Ok).OrderBy(code => code == ExitCode.Changes).FirstOrDefault();
     }
 

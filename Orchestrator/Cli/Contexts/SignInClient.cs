@@ -20,10 +20,11 @@ internal sealed class SignInClient : IDisposable
     public async Task<IReadOnlyList<string>> ListProvidersAsync(CancellationToken ct) =>
         (await _api.GetAsync(Root, () => OidcJson.Wire.SignInProvidersDto, ct)).Providers;
 
-    public Task<SignInStartDto> StartAsync(string provider, string? redirectUri, CancellationToken ct) => _api.PostAsync(
-        ApiQuery.Path(Root[1..], provider, "/start"),
-        ApiBody.Of(new SignInRequestDto { RedirectUri = redirectUri, Offline = true }, OidcJson.Wire.SignInRequestDto),
-        OidcJson.Wire.SignInStartDto, ct);
+    public Task<SignInStartDto> StartAsync(string provider, string? redirectUri, CancellationToken ct) =>
+        _api.PostAsync(
+            ApiQuery.Path(Root[1..], provider, "/start"),
+            ApiBody.Of(new() { RedirectUri = redirectUri, Offline = true }, OidcJson.Wire.SignInRequestDto),
+            OidcJson.Wire.SignInStartDto, ct);
 
     public Task<SignInResultDto> RedeemAsync(string provider, SignInGrantDto grant, CancellationToken ct) =>
         _api.PostAsync(

@@ -46,7 +46,7 @@ internal static class ContextChanges
 
     private static Option[] Settings() =>
     [
-        Flag.List("--host", "Address of a manager: tcp://HOST:PORT (repeat for failover), ssh:// or unix://", "address"),
+        Flag.List("--host", "Manager as tcp://HOST:PORT (repeat for failover), ssh:// or unix://", "address"),
         Flag.Text("--ca-cert", "CA certificate of the cluster's API, in PEM format", "file"),
         Flag.Text("--cert", "Client certificate in PEM format; needs --key", "file"),
         Flag.Text("--key", "Private key of the client certificate", "file"),
@@ -111,7 +111,9 @@ internal static class ContextChanges
         {
             return (saved with
             {
-                Hosts = run.Has("--host") ? [.. run.List("--host").SelectMany(AddressSelection.SplitHosts)] : saved.Hosts,
+                Hosts = run.Has("--host")
+                    ? [.. run.List("--host").SelectMany(AddressSelection.SplitHosts)]
+                    : saved.Hosts,
                 CaCertificate = Content("--ca-cert") ?? saved.CaCertificate,
                 Description = run.Text("--description") ?? saved.Description,
                 Namespace = run.Text("--namespace") switch
@@ -124,7 +126,8 @@ internal static class ContextChanges
         }
         catch (FormatException e)
         {
-            throw CliException.Usage(e.Message, $"in context {run.Arguments[0]}", "See: swarmnet context create --help");
+            throw CliException.Usage(
+                e.Message, $"in context {run.Arguments[0]}", "See: swarmnet context create --help");
         }
 
         string? Content(string flag) =>

@@ -5,7 +5,7 @@ internal static class ContextCommands
 {
     public static CommandEntry[] Entries =>
     [
-        new("context", "Manage connections to remote clusters", CommandTopic.Cluster)
+        new("context", "Manage connections to remote clusters", CommandTopic.Access)
         {
             Children =
             [

@@ -56,8 +56,8 @@ internal static class ContextLogin
                 ExitCode.NotConverged, $"the login was not completed within {TimeLimit.TotalMinutes:0} minutes");
         }
         using var held = await store.LockAsync(ct);
-        store.Write(
-            name, RequireLoginPossible(name, store.Read(name)) with { Login = SavedLogin.Of(provider, result, run.Now) });
+        saved = RequireLoginPossible(name, store.Read(name));
+        store.Write(name, saved with { Login = SavedLogin.Of(provider, result, run.Now) });
         run.Out.WriteLine($"Logged in as {result.User}");
         if (result.RefreshToken is null)
             run.Error.WriteLine(
@@ -117,7 +117,8 @@ internal static class ContextLogin
             await Task.Delay(interval, run.Context.Clock, ct);
             try
             {
-                var result = await client.RedeemAsync(provider, new SignInGrantDto { DeviceCode = start.DeviceCode }, ct);
+                var result = await client.RedeemAsync(
+                    provider, new SignInGrantDto { DeviceCode = start.DeviceCode }, ct);
                 if (!result.Pending)
                     return result;
             }
