@@ -124,6 +124,10 @@ public sealed class OpenApiTests
             """);
         await _host.CreateRoleAsync("web", "read:service");
         await _host.CreateUserAsync("web", "web");
+        await _host.ApplyAsync(Change.Create(new IdentityProvider
+        {
+            Name = "web", Issuer = "https://issuer.invalid", Audience = "web", SignIn = true, UserClaim = "sub", GroupsClaim = "groups",
+        }));
         var service = _host.State.ServiceNamed("web")!;
         _host.Logs.End((await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value)).Id);
         await _host.AddTaskAsync(service, 2, TaskState.Pending);

@@ -68,7 +68,8 @@ public sealed class RecoveryTests
         using var output = new MemoryStream();
         var outcome = await CliRun.RunAsync(environment => environment with
         {
-            Variable = _ => "from the environment", ReadFile = _ => "from the file\r\n"u8.ToArray(), OpenOutput = () => output,
+            Variable = name => name == "SWARMNET_PASSPHRASE" ? "from the environment" : null,
+            ReadFile = _ => "from the file\r\n"u8.ToArray(), OpenOutput = () => output,
         }, ["-H", daemon.Address, "backup", "--passphrase-file", "f", "-"]);
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
         Assert.That(daemon.Seen.Single().Body, Does.Contain("from the file\""));
@@ -82,7 +83,8 @@ public sealed class RecoveryTests
             """{"NodeID":"n7","TakenAt":"2026-11-20T10:00:00Z","Services":2,"FormerManagers":3}""");
         var outcome = await CliRun.RunAsync(environment => environment with
         {
-            Variable = _ => "correct horse", OpenInput = () => new MemoryStream("the file"u8.ToArray()),
+            Variable = name => name == "SWARMNET_PASSPHRASE" ? "correct horse" : null,
+            OpenInput = () => new MemoryStream("the file"u8.ToArray()),
         }, ["-H", daemon.Address, "restore", "--advertise-addr", "10.0.0.1", "-"]);
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
         Assert.That(daemon.Seen.Single().Body[4..], Is.EqualTo(

@@ -177,6 +177,14 @@ internal sealed class ContextCommandsTests
     }
 
     [Test]
+    public void An_archive_may_end_after_its_last_file_as_those_of_docker_do()
+    {
+        var bytes = Archive.AsSpan().TrimEnd((byte)0).ToArray();
+        Assert.That(ContextImport.Read(bytes).CaCertificate, Is.EqualTo($"{Ca}\n"));
+        Assert.That(() => ContextImport.Read(bytes[..^1]), Throws.InstanceOf<FormatException>().With.Message.Contains("damaged"));
+    }
+
+    [Test]
     public void A_damaged_archive_is_imported_or_refused_with_a_message()
     {
         var (random, archive, refused) = (new Random(1), Archive, 0);

@@ -7,6 +7,8 @@ namespace Orchestrator.Cli.Contexts;
 /// <summary>Reads the archive of <c>swarmnet user create</c> or <c>docker context export</c>.</summary>
 internal static class ContextImport
 {
+    private const int BlockBytes = 512;
+
     /// <exception cref="FormatException">not such an archive</exception>
     public static ClusterContext Read(byte[] archive)
     {
@@ -29,7 +31,9 @@ internal static class ContextImport
                 Key = Text("tls/docker/key.pem"),
             }.Validated();
 
-            string? Text(string name) => files.TryGetValue(name, out var bytes) ? SavedText.Decode(bytes) : null;
+            string? Text(string name) => !files.TryGetValue(name, out var bytes) ? null
+                : bytes is [.., 0] ? throw new InvalidDataException() // truncated
+                : SavedText.Decode(bytes);
         }
         catch (Exception e) when (e is InvalidDataException or IOException or JsonException or OverflowException
             or ArgumentException or InvalidOperationException or NotSupportedException)
@@ -42,7 +46,8 @@ internal static class ContextImport
     private static Dictionary<string, byte[]> Unpack(byte[] archive)
     {
         var files = new Dictionary<string, byte[]>(StringComparer.Ordinal);
-        using var tar = new TarReader(new MemoryStream(archive));
+        // docker writes neither the padding of the last entry nor the end marker.
+        using var tar = new TarReader(new MemoryStream([.. archive, .. new byte[3 * BlockBytes]]));
         while (tar.GetNextEntry() is { } entry)
         {
             using var content = new MemoryStream();
