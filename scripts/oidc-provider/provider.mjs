@@ -44,7 +44,9 @@ const provider = new Provider(issuer, {
     features: {
         devInteractions: { enabled: false },
         clientCredentials: { enabled: true },
-        resourceIndicators: { getResourceServerInfo: () => ({ scope: '', audience: 'prod', accessTokenFormat: 'jwt' }) },
+        resourceIndicators: {
+            getResourceServerInfo: () => ({ scope: '', audience: 'prod', accessTokenFormat: 'jwt' }),
+        },
         deviceFlow: {
             enabled: true,
             userCodeInputSource: (ctx, form) => showForm(ctx, form, 'op.deviceInputForm'),
