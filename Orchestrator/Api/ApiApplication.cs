@@ -17,6 +17,7 @@ using Orchestrator.Api.Logs;
 using Orchestrator.Api.Metrics;
 using Orchestrator.Api.Networks;
 using Orchestrator.Api.Nodes;
+using Orchestrator.Api.Oidc;
 using Orchestrator.Api.Placements;
 using Orchestrator.Api.Quotas;
 using Orchestrator.Api.Secrets;
@@ -100,6 +101,8 @@ public static class ApiApplication
         new AuditEndpoint(context).Map(app);
         new UserEndpoints(context).Map(app);
         new RoleEndpoints(context).Map(app);
+        new IdentityProviderEndpoints(context).Map(app);
+        new SignInEndpoints(context).Map(app);
         new NamespaceEndpoints(context).Map(app);
         new AccessSettingsEndpoints(context).Map(app);
     }

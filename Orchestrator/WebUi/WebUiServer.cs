@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
 using Orchestrator.Api.Access;
 using Orchestrator.Api.Audit;
+using Orchestrator.Api.Oidc;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Configuration;
@@ -64,8 +65,9 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         application.Use(next => new AuditRecorder(next, api).InvokeAsync);
         application.Use(NamespacePrefix.RemoveAsync);
         application.UseAccessControl();
-        // Only requests with a bearer token reach the API's middleware; static files do not need it.
-        application.UseWhen(http => http.Features.Get<PageToken>() is not null || http.IsFromUser(), branch =>
+        // Only sign-ins and requests with a bearer token reach the API's middleware; static files do not need it.
+        application.UseWhen(http => http.Features.Get<PageToken>() is not null || http.IsFromUser()
+            || SignInEndpoints.Handles(http), branch =>
         {
             branch.Use(next => new CredentialMonitor(next, api).InvokeAsync);
             branch.Use(next => new RevocationMonitor(next, api, context.Time).InvokeAsync);

@@ -34,7 +34,7 @@ internal static class UserAuthentication
         {
             var manager = api.Manager ?? throw ApiException.Unavailable(
                 "this node is not an active manager: connect to a manager", Contracts.ErrorCodes.NotManager);
-            var check = token.Length > 0 ? await CheckOfAsync(api, manager, token, http.RequestAborted)
+            var check = token.Length > 0 ? await CheckOfAsync(manager, token, http.RequestAborted)
                 : certificate is not null ? UserCredentials.CheckOf(CredentialDigest.Of(certificate))
                 : null;
             if (check?.Invoke(manager.Store.Current, manager.Time.GetUtcNow()) is null)
@@ -71,14 +71,13 @@ internal static class UserAuthentication
     public static ApiException Unauthenticated(string message) => new(StatusCodes.Status401Unauthorized, message);
 
     /// <returns>null when the text is not a token of any known kind</returns>
-    private static ValueTask<CredentialCheck?> CheckOfAsync(
-        ApiContext api, ManagerContext manager, string token, CancellationToken ct)
+    private static ValueTask<CredentialCheck?> CheckOfAsync(ManagerContext manager, string token, CancellationToken ct)
     {
         if (token.StartsWith(UserCredentials.TokenPrefix, StringComparison.Ordinal))
             return new(UserCredentials.CheckOf(CredentialDigest.Of(token)));
         if (token.StartsWith(ServiceAccounts.ServiceAccountTokens.Prefix, StringComparison.Ordinal))
             return new(ServiceAccounts.ServiceAccountTokens.CheckOf(token));
-        return Oidc.OidcTokens.CheckOfAsync(api, manager, token, ct);
+        return Oidc.OidcTokens.CheckOfAsync(manager, token, ct);
     }
 
     private sealed record Failure(ApiException Error);

@@ -142,6 +142,8 @@ internal static class Catalog
             .. TaskAccessCommands.Entries,
             .. ImageCommands.Entries,
             .. AccessEntries.All,
+            IdentityProviders.IdentityProviderCommands.Entry,
+            .. Contexts.ContextCommands.Entries,
             new("login", "Log in to an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogin },
             new("logout", "Log out of an image registry", CommandTopic.Resource) { Build = RegistryLogin.BuildLogout },
             new("rebalance", "Move tasks to nodes that joined or recovered", CommandTopic.Workload)
