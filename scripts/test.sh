@@ -55,7 +55,8 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
-lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests
+lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests \
+  {Namespace,SecurityContext,PushedImage}LabTests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
 filters[unit]=${unclaimed:1}
@@ -78,11 +79,12 @@ run_unit() { DOTNET_gcServer=0 DOTNET_ThreadPool_ForceMinWorkerThreads=10 run un
 
 install_prerequisites() {
   local packages=(docker.io iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
-    prometheus chromium wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
+    prometheus chromium openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap)
   scripts/need-packages.sh "${packages[@]}" || return
   # Ahead of the tests, whose timeouts leave no room for downloads.
+  if command -v npm >/dev/null; then scripts/oidc-provider/install.sh || return; fi
   ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; } || return
   if ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache tools; fi
 }

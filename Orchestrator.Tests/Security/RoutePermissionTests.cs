@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -56,12 +57,6 @@ public sealed class RoutePermissionTests
     public async Task Remote_routes_match_their_table()
     {
         await using var app = Create(new RemoteAuthenticator(_host.Context));
-        var clients = 0L;
-        app.Use(next => http => // an address for each request, so that none is rate limited
-        {
-            http.Connection.RemoteIpAddress = new IPAddress(Interlocked.Increment(ref clients));
-            return next(http);
-        });
         ApiApplication.Map(app, _host.Context, TimeProvider.System);
         await _host.CreateNamespaceAsync("blue");
         await _host.CreateNamespaceAsync("green");
@@ -153,7 +148,7 @@ public sealed class RoutePermissionTests
         app.MapGet(Undeclared, _ => Task.CompletedTask);
         app.Use(_ => http => Respond.EmptyAsync(http, http.GetEndpoint() is RouteEndpoint ? Authorized : 404));
         await app.StartAsync();
-        using var client = new HttpClient(new SocketsHttpHandler { UseCookies = false }) { BaseAddress = new Uri(app.Urls.Single()) };
+        using var client = new HttpClient(FromManyAddresses()) { BaseAddress = new Uri(app.Urls.Single()) };
         List<string> rows = [Row("METHOD", "ROUTE", "PERMISSION", credentials.Select(credential => credential.Name))];
         var routes = ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>();
         foreach (var route in routes.OrderBy(route => route.RoutePattern.RawText, StringComparer.Ordinal))
@@ -176,6 +171,25 @@ public sealed class RoutePermissionTests
             }
         Stories.Check("permissions", listener, _ => string.Concat(rows));
         return table;
+    }
+
+    /// <summary>Each request comes from another loopback address, so that no failed login is rate limited.</summary>
+    private static SocketsHttpHandler FromManyAddresses()
+    {
+        var count = 256;
+        return new()
+        {
+            UseCookies = false,
+            PooledConnectionLifetime = TimeSpan.Zero,
+            ConnectCallback = async (request, ct) =>
+            {
+                var number = Interlocked.Increment(ref count);
+                var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+                socket.Bind(new IPEndPoint(new IPAddress([127, 0, (byte)(number >> 8), (byte)number]), 0));
+                await socket.ConnectAsync(IPAddress.Loopback, request.DnsEndPoint.Port, ct);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
+        };
     }
 
     private static async Task<string> SendAsync(HttpClient client, string method, string pattern, Credential credential)

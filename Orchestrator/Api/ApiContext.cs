@@ -61,6 +61,9 @@ public sealed class ApiContext : IDisposable
     /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
     public int? TlsPort { get; set; }
 
+    /// <summary>Whether the API is also served on a loopback port without authentication.</summary>
+    public bool HasOpenPort { get; set; }
+
     public AuditLog? Audit { get; set; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Audit;
 using Orchestrator.Api.Logs;
@@ -32,8 +33,8 @@ public sealed record ManagerContext(
     /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
     internal AuditTarget? Audit { get; init; }
 
-    /// <summary>Serializes this manager's writes under quotas, which would otherwise refuse each other.</summary>
-    internal SemaphoreSlim QuotaWrites { get; } = new(1);
+    /// <summary>By namespace: serializes writes under a quota, which would otherwise refuse each other.</summary>
+    internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; } = new(StringComparer.Ordinal);
 
     /// <summary>This manager on behalf of a request's caller.</summary>
     internal ManagerContext For(HttpContext http) => this with

@@ -45,7 +45,14 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public bool IsOn(string flag) => parsed.GetValue<bool>(flag);
 
     /// <summary>null when it was not given.</summary>
-    public string? Text(string flag) => parsed.GetValue<string>(flag);
+    public string? Text(string flag) => parsed.GetValue<string>(flag) switch
+    {
+        // The web UI runs commands inside the daemon, and a template's time and memory have no bound.
+        { } format when flag == "--format" && context.FixedAddress is not null
+            && format.Contains("{{", StringComparison.Ordinal) =>
+            throw CliException.Usage("templates are not available here: use --format json"),
+        var text => text,
+    };
 
     public IReadOnlyList<string> List(string flag) => parsed.GetValue<string[]>(flag) ?? [];
 

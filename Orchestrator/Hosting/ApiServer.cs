@@ -39,6 +39,7 @@ internal sealed class ApiServer : IAsyncDisposable
             foreach (var endPoint in context.Options.TcpHosts)
                 kestrel.Listen(endPoint, Serve(ApiSocketKind.Own));
         }, sockets.Bind);
+        api.HasOpenPort = !context.Options.TcpHosts.IsEmpty;
         ApiApplication.Map(application, api, context.Time);
         try
         {

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
@@ -18,6 +19,9 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
     /// <summary>For the handshake, and again for a request's headers.</summary>
     private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Also applies between the handshake and the first request.</summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
+
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     /// <exception cref="Configuration.OptionException">an address cannot be listened on</exception>
@@ -31,6 +35,7 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
         {
             WebServer.Limit(kestrel.Limits);
             kestrel.Limits.RequestHeadersTimeout = HeadTimeout;
+            kestrel.Limits.KeepAliveTimeout = IdleTimeout;
             foreach (var address in context.Options.TlsHosts)
                 kestrel.Listen(address, listen =>
                 {
@@ -44,6 +49,7 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
                     listen.Use(RawConnection.Middleware(ApiSocketKind.Own, context.Time));
                 });
         });
+        application.Use(CloseUnlessAuthenticated);
         ApiApplication.Map(application, api, context.Time);
         await application.StartAsync("--host: cannot serve the API over TLS");
         api.TlsPort = new Uri(application.Urls.First()).Port;
@@ -60,6 +66,17 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
         using var limit = new CancellationTokenSource(StopTimeout);
         await application.StopAsync(limit.Token);
         await application.DisposeAsync();
+    }
+
+    private static Task CloseUnlessAuthenticated(HttpContext http, RequestDelegate next)
+    {
+        http.Response.OnStarting(static state =>
+        {
+            if (state is HttpContext request && !request.IsFromUser())
+                request.Response.Headers.Connection = "close";
+            return Task.CompletedTask;
+        }, http);
+        return next(http);
     }
 
     [LoggerMessage(LogLevel.Information, "the API is served over TLS on {Address}")]

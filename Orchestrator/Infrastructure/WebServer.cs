@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Http;
 using Orchestrator.Configuration;
 using Orchestrator.Security;
 using Orchestrator.Security.Access;
@@ -69,10 +70,13 @@ internal static class WebServer
             if (IPAddress.IsLoopback(address.Address))
                 listen.Protocols = HttpProtocols.Http1;
             else
+            {
+                listen.Use(new ConnectionLimiter().Wrap);
                 listen.UseHttps(new TlsHandshakeCallbackOptions
                 {
                     OnConnection = _ => ValueTask.FromResult(certificate.Current()),
                 });
+            }
         });
 
     /// <param name="what">is not possible, when the address cannot be listened on: <c>--ui-addr: cannot …</c></param>

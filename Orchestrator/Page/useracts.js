@@ -21,6 +21,7 @@ const roleFields = roleNames => [
     {
         name: 'namespace',
         label: 'In namespace',
+        hint: 'The role admin always applies to the whole cluster.',
         value: currentNamespace(),
         options: [...namespaceNames().map(name => [name, name]), ['*', 'All namespaces and the nodes']],
     },
@@ -40,7 +41,7 @@ const CredentialFields = [
 ];
 
 /** @param {Values} values */
-const bindingOf = values => `${values.role.trim()}:${values.namespace}`;
+const bindingOf = values => (values.role.trim() === 'admin' ? 'admin:*' : `${values.role.trim()}:${values.namespace}`);
 
 /** @param {Values} values */
 const hasValidLifetime = values => values.days === '' || (/^\d{1,6}$/.test(values.days) && Number(values.days) > 0);

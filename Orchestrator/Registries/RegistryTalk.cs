@@ -85,6 +85,9 @@ internal sealed class RegistryTalk(
         if (realm.Scheme != Uri.UriSchemeHttps && !insecure.Has(realm.Host))
             throw new RegistryException(0, $"the registry {registry} uses {realm.GetLeftPart(UriPartial.Path)} as its "
                 + "token server: credentials are not sent without TLS");
+        if (realm.IsLoopback && !_base!.IsLoopback)
+            throw new RegistryException(0, $"the registry {registry} names a token server on this host, which is not "
+                + "allowed for a registry on another host");
         using var request = TokenRequest(challenge, realm);
         request.Headers.UserAgent.Add(UserAgent);
         using var response = await http.SendAsync(request, ct);

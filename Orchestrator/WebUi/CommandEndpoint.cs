@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -27,11 +28,32 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
     /// <summary>Older output is dropped beyond this: a command does not wait for a slow client.</summary>
     private const int MaxBufferedChunks = 10_000;
 
+    private const int MaxRunningPerCaller = 16;
+
+    private readonly ConcurrentDictionary<string, int> _running = new(StringComparer.Ordinal);
+
     public void Map(IEndpointRouteBuilder routes) => routes
         .Map("/run", http => HttpMethods.IsPost(http.Request.Method)
-            ? RunAsync(http)
+            ? LimitAsync(http)
             : ApiApplication.NotFoundAsync(http))
         .AnswersAlways().Requires(Verb.Create, Kind);
+
+    private async Task LimitAsync(HttpContext http)
+    {
+        var caller = Caller.Of(http).Name;
+        try
+        {
+            if (_running.AddOrUpdate(caller, 1, static (_, count) => count + 1) > MaxRunningPerCaller)
+                throw new ApiException(StatusCodes.Status429TooManyRequests,
+                    $"{MaxRunningPerCaller} of your commands are still running: wait for one to finish");
+            await RunAsync(http);
+        }
+        finally
+        {
+            _running.AddOrUpdate(caller, 0, static (_, count) => count - 1);
+            _running.TryRemove(KeyValuePair.Create(caller, 0));
+        }
+    }
 
     private async Task RunAsync(HttpContext http)
     {

@@ -52,7 +52,11 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
     private Caller FromWebUiToken(HttpContext http)
     {
         if (WebUiTokens.Verify(api, BearerToken(http)) is not { } token)
+        {
+            if (api.Manager is not null && BearerToken(http).Length > 0)
+                UserAuthentication.CountFailure(http, api);
             return Caller.Anonymous;
+        }
         http.Features.Set(token);
         return WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiEditor)
             .In(NamespacePrefix.Selected(http));

@@ -46,7 +46,7 @@ public sealed class AuditTests
 
         Assert.That(await SearchAsync(_host.GetAsync, "", "User", "From", "Namespace", "Action", "Target", "Result"), Is.EqualTo(
         [
-            "local administrator|127.0.0.1||create user|dev|ok",
+            "local administrator|127.0.0.1||create user|dev +deployer:default|ok",
             "dev|127.0.0.1|default|create secret|password|ok",
             "dev|127.0.0.1|default|create service||failed",
             "dev|127.0.0.1|default|delete secret|password|ok",
@@ -68,8 +68,21 @@ public sealed class AuditTests
         var user = await _host.CreateUserAsync("lead", "operator:blue");
         await _host.PostAsync("/configs/create", """{"Name":"theirs","Data":"eA=="}""");
         await _host.PostAsync("/ns/blue/configs/create", """{"Name":"ours","Data":"eA=="}""");
+        Expect(403, await (await _host.CreateUserAsync("stranger", "deployer")).SendAsync("DELETE", "/ns/blue/configs/private"));
         Assert.That(await SearchAsync(user.GetAsync, "", "Target"), Is.EqualTo(["ours"]));
         Expect(403, await user.GetAsync("/ns/default/swarmnet/v1/audit"));
+    }
+
+    [Test]
+    public async Task Changes_to_roles_quotas_and_registries_are_spelled_out()
+    {
+        await _host.CreateUserAsync("dev", "viewer");
+        await _host.PostAsync("/swarmnet/v1/users/dev/update", """{"AddRoles":["admin"],"RemoveRoles":["viewer"]}""");
+        await _host.CreateRoleAsync("mounts", "use:host-mount");
+        await _host.CreateNamespaceAsync("blue", """{"Tasks":5}""");
+        await _host.PostAsync("/swarmnet/v1/access/update", """{"AllowedRegistries":["ghcr.io"]}""");
+        Assert.That(await SearchAsync(_host.GetAsync, "?limit=4", "Target"),
+            Is.EqualTo(["dev +admin:* -viewer:default", "mounts +use:host-mount", "blue +tasks=5", "+ghcr.io"]));
     }
 
     [Test]

@@ -93,6 +93,24 @@ public sealed class QuotaTests(string space)
         Expect(201, await CreateAsync(Spec("other", 1, cpus: 1)));
     }
 
+    [Test]
+    public async Task A_reservation_above_the_limit_is_charged()
+    {
+        await SetAsync("""{"NanoCPUs":2000000000}""");
+        var spec = Spec("web", 1, cpus: 1).Replace("\"Limits\"", "\"Reservations\":{\"NanoCPUs\":3000000000},\"Limits\"", StringComparison.Ordinal);
+        Assert.That(Expect(403, await CreateAsync(spec)).Message, Does.Contain("3 more requested"));
+    }
+
+    [TestCase("allow", 403), TestCase("forbid", 201), TestCase("replace", 201)]
+    public async Task The_runs_of_a_scheduled_job_must_not_overlap(string policy, int status)
+    {
+        await SetAsync("""{"Tasks":2}""");
+        Expect(status, await CreateAsync($$"""
+            {"Name":"job","Mode":{"ReplicatedJob":{} },"TaskTemplate":{"ContainerSpec":{"Image":"app:1"} },
+             "Labels":{"swarmnet.schedule":"* * * * *","swarmnet.schedule.concurrency":"{{policy}}"} }
+            """));
+    }
+
     private static string Spec(string name, int replicas, long cpus = 0, long mebibytes = 0, int ports = 0) => $$"""
         {"Name":"{{name}}","Mode":{"Replicated":{"Replicas":{{replicas}} } },
          "TaskTemplate":{"ContainerSpec":{"Image":"app:1"},

@@ -160,6 +160,15 @@ public sealed class TlsListenerTests
         slow.ForEach(stream => stream.Dispose());
     }
 
+    [TestCase("/services"), TestCase("/v1.0/services"), TestCase("/ns/BAD/services")]
+    public async Task A_connection_without_a_credential_is_closed_after_one_response(string path)
+    {
+        await CreateAsync("dev", "token");
+        using var client = TlsClient.For(Port, Ca);
+        using var response = await client.GetAsync(path);
+        Assert.That(response.Headers.ConnectionClose, Is.True);
+    }
+
     [Test]
     public async Task After_a_CA_rotation_a_client_needs_only_the_new_CA_certificate()
     {

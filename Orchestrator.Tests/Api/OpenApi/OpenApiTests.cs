@@ -117,6 +117,7 @@ public sealed class OpenApiTests
         node = node with { Description = node.Description with { EngineLabels = StringMap.Empty.AddRange([pushed.ToLabel()]) } };
         await _host.ApplyAsync(
             Change.Create(node),
+            Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));
         await _host.PostAsync("/services/create", """
             {"Name":"web","Labels":{"com.docker.stack.namespace":"web"},"Mode":{"Replicated":{"Replicas":2}},

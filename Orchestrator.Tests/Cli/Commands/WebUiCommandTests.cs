@@ -21,7 +21,7 @@ public sealed class WebUiCommandTests
     {
         var outcome = await CliRun.RunAsync("ui", "--for", life);
         Assert.That((outcome.ExitCode, outcome.Error), Is.EqualTo((2, $"""
-            Error: invalid --for: the token lifetime must be at least 1s
+            Error: invalid --for: the lifetime must be at least 1s
               in --for {life}
               See: swarmnet ui --help
 

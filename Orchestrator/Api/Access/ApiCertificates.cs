@@ -49,7 +49,8 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
             if (settings is null)
                 return issued?.Context ?? fallback.Current().ServerCertificateContext;
             if (issued is not null && issued.Settings.CaCertificate == settings.CaCertificate
-                && issued.Settings.Addresses.SequenceEqual(settings.Addresses) && (now - issued.At).Duration() < RenewAfter)
+                && issued.Settings.Addresses.SequenceEqual(settings.Addresses)
+                && (now - issued.At).Duration() < RenewAfter)
                 return issued.Context;
             if (_issued.Count >= MaxAddresses)
                 _issued.Clear();

@@ -13,8 +13,11 @@ internal sealed class CredentialMonitor(RequestDelegate next, ApiContext api)
     /// <summary>A manager that is cut off learns of no revocation. Long enough to outlast an election.</summary>
     private static readonly TimeSpan MaxUnconfirmed = TimeSpan.FromSeconds(10);
 
-    public Task InvokeAsync(HttpContext http) =>
-        http.Features.Get<UserSession>() is { } session ? MonitorAsync(http, session.Check) : next(http);
+    /// <remarks>Leaving and forcing a new cluster stop the manager, and must not be cut off halfway.</remarks>
+    public Task InvokeAsync(HttpContext http) => http.Features.Get<UserSession>() is { } session
+        && http.RequiredPermission() is not ({ Kind: "membership" } or { Verb: Verb.Create, Kind: "cluster" })
+        ? MonitorAsync(http, session.Check)
+        : next(http);
 
     private async Task MonitorAsync(HttpContext http, CredentialCheck check)
     {

@@ -12,10 +12,6 @@ internal sealed class RemoteAuthenticator(ApiContext context) : IAuthenticator
         http, context, UserAuthentication.BearerToken(http),
         http.Request.Headers.Origin.Count == 0 ? http.Connection.ClientCertificate : null);
 
-    public Task DenyAsync(HttpContext http, Caller caller)
-    {
-        if (caller == Caller.Anonymous)
-            http.Response.Headers.Connection = "close";
-        return UserAuthentication.RejectAsync(http) ?? ApiAuthenticator.ForbidAsync(http, caller);
-    }
+    public Task DenyAsync(HttpContext http, Caller caller) =>
+        UserAuthentication.RejectAsync(http) ?? ApiAuthenticator.ForbidAsync(http, caller);
 }

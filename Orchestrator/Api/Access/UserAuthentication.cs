@@ -58,6 +58,19 @@ internal static class UserAuthentication
         }
     }
 
+    /// <summary>Counts a failed login of another kind. Above the limit, <see cref="RejectAsync"/> says so.</summary>
+    public static void CountFailure(HttpContext http, ApiContext api)
+    {
+        try
+        {
+            api.FailedLogins.Charge(http, api.Time);
+        }
+        catch (ApiException e)
+        {
+            http.Features.Set(new Failure(e));
+        }
+    }
+
     /// <returns>null unless authentication has failed for this request</returns>
     public static Task? RejectAsync(HttpContext http)
     {

@@ -8,6 +8,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Audit;
 
@@ -28,6 +29,11 @@ internal sealed class AuditEndpoint(ApiContext context)
     private async Task SearchAsync(HttpContext http)
     {
         var query = QueryOf(http);
+        // An earlier namespace of this name belonged to another team.
+        if (!Caller.Of(http).Has(Read, Namespaces.All) && query.Namespace != Namespaces.Default
+            && context.Manager?.Store.Current.All(StoredKinds.Namespaces).GetValueOrDefault(query.Namespace) is { } row
+            && !(query.Since > row.Meta.CreatedAt))
+            query = query with { Since = row.Meta.CreatedAt };
         var (self, named) = (context.Node.Status.NodeId, http.Argument("node"));
         var manager = named.Length > 0 ? context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)
             : context.Manager;

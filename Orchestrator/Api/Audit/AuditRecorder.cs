@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
@@ -21,12 +22,15 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     /// <summary>The browser's address, on the requests of a command of the web UI.</summary>
     public const string FromHeader = "X-Swarmnet-From";
 
-    private const int MaxText = 300;
+    private const int MaxText = 500;
     private const int SocketLevel = 1;
     private const int PeerCredentials = 17;
 
-    /// <summary>Anyone who reaches a port can cause these entries. The excess is only counted.</summary>
-    private readonly TokenBucket _anonymous = new(burst: 200, perSecond: 1, api.Time);
+    /// <summary>A power of two. Callers share buckets, which bounds the memory.</summary>
+    private const int Buckets = 1024;
+
+    /// <summary>By caller, for requests that changed nothing: they must not push other entries out.</summary>
+    private readonly ConcurrentDictionary<int, TokenBucket> _failures = new();
 
     public static string ClientOf(HttpContext http)
     {
@@ -74,7 +78,11 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             : AuditEntry.Ok;
         if (!IsRecorded(permission, http.Request.Method, result))
             return;
-        if (isAnonymous && !_anonymous.TryTake())
+        var isFailure = result is AuditEntry.Denied or AuditEntry.Failed
+            || (result == AuditEntry.Aborted && target.Name is null);
+        if (isFailure && !_failures.GetOrAdd(
+            caller.Name.GetHashCode(StringComparison.Ordinal) & (Buckets - 1),
+            _ => new TokenBucket(burst: 500, perSecond: 1, api.Time)).TryTake())
         {
             log.CountDropped();
             return;
@@ -87,7 +95,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             Time = api.Time.GetUtcNow(),
             User = caller.Name,
             From = ClientOf(http),
-            Namespace = !isAnonymous && permission is not null
+            Namespace = !isAnonymous && permission is not null && caller.HasRoleIn(caller.Namespace)
                 && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission)) ? caller.Namespace : "",
             Action = permission?.ToString() ?? "",
             Target = Clean(target.Name ?? (hidesPath ? "" : http.RouteText("id") + http.RouteText("name"))),
@@ -109,9 +117,10 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     };
 
     /// <summary>The text comes from a client and is shown in terminals.</summary>
-    private static string Clean(string text) => text.Length <= MaxText && !text.Any(char.IsControl)
+    private static string Clean(string text) =>
+        text.Length <= MaxText && !text.AsSpan().ContainsAnyExceptInRange(' ', '~')
         ? text
-        : string.Concat(text.Take(MaxText).Select(c => char.IsControl(c) ? '?' : c));
+        : string.Concat(text.Take(MaxText).Select(c => c is >= ' ' and <= '~' ? c : '?'));
 
     private static uint? UserIdOf(Socket? socket)
     {

@@ -27,11 +27,37 @@ internal sealed class AuditTarget(Action<AuditTarget> record)
             record(this);
     }
 
-    /// <summary>Takes the first changed object that has a name.</summary>
-    public void Describe(StateSnapshot state, ImmutableArray<Change> changes) => Name = changes
-        .Where(change => change.Kind != ChangeKind.Require)
-        .Select(change => NameOf(change.Value ?? StoredKinds.Of(change.Table).Find(state, change.Key)))
-        .FirstOrDefault(name => name is not null) ?? Name;
+    /// <summary>Takes the first changed object that has a name, with its changes to who may do what.</summary>
+    public void Describe(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        foreach (var change in changes.Where(change => change.Kind != ChangeKind.Require))
+        {
+            var old = StoredKinds.Of(change.Table).Find(state, change.Key);
+            var (before, after) = (PolicyOf(old), PolicyOf(change.Value ?? old));
+            string[] words =
+            [
+                .. NameOf(change.Value ?? old) is { } name ? [name] : Array.Empty<string>(),
+                .. after.Except(before).Select(added => $"+{added}"),
+                .. before.Except(after).Select(removed => $"-{removed}"),
+            ];
+            if (words.Length == 0)
+                continue;
+            Name = string.Join(' ', words);
+            return;
+        }
+    }
+
+    private static IEnumerable<string> PolicyOf(IStoreObject? value) => value switch
+    {
+        IRoleHolder holder => holder.RoleBindings.Select(binding => binding.ToString()),
+        CustomRole role => role.Permissions.Select(permission => permission.Replace(' ', ':')),
+        AccessSettings settings => settings.Addresses.Concat(settings.AllowedRegistries),
+        ClusterNamespace { Quota: var quota } => new[]
+        {
+            $"nanocpus={quota.NanoCpus}", $"memory={quota.MemoryBytes}", $"tasks={quota.Tasks}", $"ports={quota.Ports}",
+        }.Where(limit => !limit.EndsWith('=')),
+        _ => [],
+    };
 
     public static string? NameOf(IStoreObject? value) => value switch
     {

@@ -27,19 +27,20 @@ internal static class Proposing
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = Attempts)
     {
-        if (!QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
+        if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
         {
             await RetryAsync(manager, decide, attempts, ct);
             return;
         }
-        await manager.QuotaWrites.WaitAsync(ct);
+        var turn = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
+        await turn.WaitAsync(ct);
         try
         {
             await RetryAsync(manager, decide, Math.Max(attempts, AttemptsUnderQuota), ct);
         }
         finally
         {
-            manager.QuotaWrites.Release();
+            turn.Release();
         }
     }
 

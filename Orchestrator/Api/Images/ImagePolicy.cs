@@ -41,9 +41,9 @@ internal static class ImagePolicy
                 $"image {image} is not from an allowed registry: this cluster allows {string.Join(", ", allowed)}");
     }
 
-    /// <returns><c>docker.io/library/nginx</c>; null for an image id, which names no registry</returns>
+    /// <returns><c>docker.io/library/nginx</c>; null for what may be an image id or its prefix</returns>
     private static string? RepositoryOf(string image) =>
-        ImageName.TryParse(image, out var name) && !(image.Length == 64 && image.All(char.IsAsciiHexDigit))
+        ImageName.TryParse(image, out var name) && name.Name != "sha256" && !image.All(char.IsAsciiHexDigit)
             ? $"{name.Registry.ToLowerInvariant()}/{name.Path}"
             : null;
 }

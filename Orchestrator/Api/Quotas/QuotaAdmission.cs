@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Quotas;
@@ -36,6 +37,11 @@ internal static class QuotaAdmission
                 RequireLimit(QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
             if (row.Quota.MemoryBytes is not null)
                 RequireLimit(QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
+            if (Overlaps(next.Spec) && (old is null || !Overlaps(old.Spec) || growth.Tasks > 0))
+                throw ApiException.Forbidden(
+                    $"namespace {space} has a quota, so the runs of {next.Spec.Name} must not overlap: set "
+                    + $"--concurrency, or the label {ServiceOptions.ScheduleOverlap.Label}, to forbid or replace",
+                    ErrorCodes.QuotaExceeded);
             added += growth;
 
             void RequireLimit(Func<ServiceSpec, long> limit, string resource, string flag, string key)
@@ -51,6 +57,10 @@ internal static class QuotaAdmission
         // Last, because an earlier change may require the row's present version.
         return changes.Add(Change.Update(row));
     }
+
+    /// <summary>Only one run is charged, because the leader starts runs without the API.</summary>
+    private static bool Overlaps(ServiceSpec spec) =>
+        ServiceOptions.Schedule.Of(spec).Length > 0 && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
 
     private static void RequireWithin(ClusterNamespace space, QuotaUsage used, QuotaUsage added)
     {

@@ -45,6 +45,9 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
         return false;
     }
 
+    public bool HasRoleIn(string space) => grants.Any(grant =>
+        grant.Role != AccessRole.Authenticated && (grant.Namespace == space || grant.Namespace == Namespaces.All));
+
     /// <summary>Checks that passing the grant on gives nobody more than this caller holds.</summary>
     /// <returns>a permission of the grant that this caller lacks, or null</returns>
     public Permission? LacksOf(Grant grant) => PermissionCatalog.All.FirstOrDefault(
