@@ -95,12 +95,19 @@ public sealed class SpecRoundTripTests
         {
             Mode = new ServiceMode { Replicas = (ulong)seed },
             MatchesEitherDay = false, // set by the managers, not by clients
+            Namespace = "",
+            Restrictions = default,
             Template = spec.Template with
             {
                 Resources = resources,
                 Container = spec.Template.Container with
                 {
                     Mounts = [.. spec.Template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
+                    Profiles = new SecurityProfiles
+                    {
+                        Seccomp = SeccompMode.Custom, SeccompProfile = """{"defaultAction":"SCMP_ACT_ALLOW"}""", AppArmor = (AppArmorMode)(seed % 2),
+                        SeLinux = new SeLinuxLabel { User = "u", Role = "r", Type = "t", Level = "s0" },
+                    },
                 },
             },
         };
@@ -116,7 +123,7 @@ public sealed class SpecRoundTripTests
         foreach (var name in map.Select(member => member.Key).ToArray())
             if (name is not "TaskTemplate" && random.Next(3) == 0)
                 map.Remove(name);
-            else if (map[name] is { } child && name is not ("Mode" or "GenericResources"))
+            else if (map[name] is { } child && name is not ("Mode" or "GenericResources" or "Seccomp" or "AppArmor" or "SELinuxContext"))
                 Prune(child, random);
     }
 

@@ -33,6 +33,14 @@ internal sealed class AuthorizedCreateBenchmark
             Figures.Report($"api.{name}_creates_to_baseline", Figures.Median([.. rates.Zip(before, (rate, old) => rate / old)]), "ratio");
     }
 
+    /// <summary>With a label, as every service of a stack has.</summary>
+    private static string Spec(string name)
+    {
+        var spec = ServiceSpecs.Service(name, 0, "sleep", "600");
+        spec["Labels"] = new JsonObject { ["com.docker.stack.namespace"] = "bench" };
+        return spec.ToJsonString();
+    }
+
     /// <param name="credential">null for root on the socket; a token is sent on the socket too</param>
     private static async Task<double> RateAsync(DaemonSetup setup, string? credential)
     {
@@ -52,7 +60,7 @@ internal sealed class AuthorizedCreateBenchmark
         {
             for (var i = 0; i < count; i++)
                 TestUsers.Expect(201, await client.CallAsync(
-                    "POST", "/services/create", ServiceSpecs.Service($"{name}-{number}-{i}", 0, "sleep", "600").ToJsonString()));
+                    "POST", "/services/create", Spec($"{name}-{number}-{i}")));
         }));
     }
 }

@@ -38,6 +38,9 @@ public sealed record CliContext
     /// <summary>The only daemon that the command may reach; null lets <c>--host</c> choose one.</summary>
     public ApiAddress? FixedAddress { get; init; }
 
+    /// <summary>False inside the daemon, because the time and memory of a template have no bound.</summary>
+    internal bool AllowsTemplates { get; init; } = true;
+
     /// <summary><c>user@host</c>, as ssh takes it.</summary>
     public Func<string> SshDestination { get; init; } = () => "USER@HOST";
 

@@ -27,7 +27,9 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 
     /// <summary>The flags that a suggested command needs in order to act on the same objects.</summary>
     public string HintFlags => (Context is null ? "" : $" --context {Context}")
-        + (Host?.StartsWith(SshAddress.Scheme, StringComparison.Ordinal) == true ? $" -H {Host}" : "")
+        + (Host is not null && (Context is not null || Host.StartsWith(SshAddress.Scheme, StringComparison.Ordinal))
+            ? $" -H {Host}"
+            : "")
         + (Namespace is null ? "" : $" --namespace {Namespace}");
 
     /// <summary>Whether the flag may also follow a command that has no flag of that name.</summary>

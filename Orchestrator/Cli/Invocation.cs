@@ -28,7 +28,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public GlobalOptions Globals => globals;
 
     /// <summary>For messages that suggest a command. Errors that end the command need no call.</summary>
-    public CommandHints Hints => new(globals.HintFlags);
+    public CommandHints Hints => new(globals.HintFlags, command.Name is "init" or "join" or "leave" or "restore");
 
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 
@@ -47,8 +47,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     /// <summary>null when it was not given.</summary>
     public string? Text(string flag) => parsed.GetValue<string>(flag) switch
     {
-        // The web UI runs commands inside the daemon, and a template's time and memory have no bound.
-        { } format when flag == "--format" && context.FixedAddress is not null
+        { } format when flag == "--format" && !context.AllowsTemplates
             && format.Contains("{{", StringComparison.Ordinal) =>
             throw CliException.Usage("templates are not available here: use --format json"),
         var text => text,

@@ -123,6 +123,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         Out = new LineBufferedWriter(text => output.TryWrite(new CommandOutputDto { Out = text })),
         Error = new LineBufferedWriter(text => output.TryWrite(new CommandOutputDto { Error = text })),
         Folder = Folder,
+        AllowsTemplates = false,
         FixedAddress = connection.Address,
         ReadFile = path => files.TryGetValue(path, out var content)
             ? content

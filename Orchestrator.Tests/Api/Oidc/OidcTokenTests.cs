@@ -88,11 +88,16 @@ internal sealed class OidcTokenTests
             new JsonWebTokenHandler().CreateToken(Claims("{}"), new SigningCredentials(
                 new SymmetricSecurityKey(_key.ECDsa.ExportSubjectPublicKeyInfo()) { KeyId = _key.KeyId }, "HS256")),
             Sign(Claims("{}"), NewKey("first")), Sign(Claims("{}"), NewKey("unknown")), Sign(claims, NewKey("first")),
+            Sign(claims, NewKey("unknown")),
         ];
         foreach (var token in forged)
             Assert.That(TestUsers.Expect(401, await new TestUser(_host, token).GetAsync(WhoAmI)).Message, Is.EqualTo("the token is not valid"));
         Assert.That(_issuer.Requests, Has.Count.EqualTo(2));
     }
+
+    [TestCase("cluster", 200), TestCase("other", 401)]
+    public async Task A_login_token_must_have_been_issued_to_this_client(string client, int status) =>
+        TestUsers.Expect(status, await UserWith($$"""{"aud":["other","cluster"],"azp":"{{client}}"}""").GetAsync(WhoAmI));
 
     [Test]
     public async Task Malformed_tokens_and_unknown_issuers_cause_no_request()

@@ -35,7 +35,35 @@ internal sealed class ContextCommandsTests
         Assert.That(await home.SucceedAsync("context", "inspect", "-f", "{{.Namespace}}", "prod"), Is.EqualTo("blue"));
         await home.SucceedAsync("context", "update", "prod", "--namespace", "");
         Assert.That(await home.SucceedAsync("context", "inspect", "-f", "{{.Namespace}}", "prod"), Is.Empty);
-        Assert.That((await home.RunAsync("--context", "prod", "leave", "--force")).Error, Does.Contain("acts on one host"));
+        foreach (var line in "leave --force|rotate-key|unlock|node demote self".Split('|'))
+            Assert.That((await home.RunAsync(["--context", "prod", .. line.Split(' ')])).Error, Does.Contain("acts on one host"), line);
+    }
+
+    [TestCase(true, "swarmnet --context prod -H tcp://m3:2376 leave --force")]
+    [TestCase(false, "swarmnet leave --force")]
+    public void A_hint_to_leave_selects_the_host_only_if_it_is_about_that_host(bool isAboutHost, string expected)
+    {
+        var flags = GlobalOptions.Read(["--context", "prod", "--host", "tcp://m3:2376"]).HintFlags;
+        Assert.That(new CommandHints(flags, isAboutHost).Apply("swarmnet leave --force"), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public async Task Several_contexts_get_the_same_content_from_a_file_that_can_be_read_only_once()
+    {
+        using var home = new UserHome();
+        await home.SucceedAsync("context", "create", "a", "--host", $"unix://{home.Root}/none.sock");
+        var pipe = new Queue<byte[]>([[1], []]);
+        var context = home.Apply(new CliContext { Out = TextWriter.Null, Error = TextWriter.Null }.WithHostPaths());
+        context = context with { ReadFile = Read(context.ReadFile) };
+        List<int> lengths = [];
+        await MultiContextRun.RunAsync(["default", "a"], new GlobalOptions([]), context, (_, own) =>
+        {
+            lengths.Add(own.ReadFile("/dev/fd/63").Length);
+            return Task.FromResult(0);
+        });
+        Assert.That(lengths, Is.EqualTo([1, 1]));
+
+        Func<string, byte[]> Read(Func<string, byte[]> files) => path => path == "/dev/fd/63" ? pipe.Dequeue() : files(path);
     }
 
     [Test]

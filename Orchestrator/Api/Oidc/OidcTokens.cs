@@ -30,14 +30,23 @@ internal static class OidcTokens
         IdentityProvider provider, string token, TimeProvider time, CancellationToken ct)
     {
         var cache = IssuerCache.Of(provider, time);
-        var result = await VerifyAsync(provider, token, (await cache.GetAsync().WaitAsync(ct)).SigningKeys);
-        if (result.Exception is SecurityTokenInvalidSignatureException)
-            result = await VerifyAsync(
-                provider, token, (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys);
+        var keys = (await cache.GetAsync().WaitAsync(ct)).SigningKeys;
+        var result = await VerifyAsync(provider, token, keys, checksClaims: true);
+        // For an unknown key, the library reports a wrong claim instead of the signature. Only a genuine token is told.
+        if (!result.IsValid && !(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
+        {
+            keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys;
+            if (!(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
+                return null;
+            result = await VerifyAsync(provider, token, keys, checksClaims: true);
+        }
         if (result is not { IsValid: true, SecurityToken: JsonWebToken valid })
             return Explain(result.Exception, provider) is { } reason
                 ? throw UserAuthentication.Unauthenticated(reason)
                 : null;
+        // Some providers list other clients in the audience of a token, whose holder could then use it here.
+        if (provider.SignIn && valid.Azp.Length > 0 && valid.Azp != provider.Audience)
+            throw UserAuthentication.Unauthenticated("the token was issued to another client of the identity provider");
         using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(valid.EncodedPayload));
         var claims = new TokenClaims(payload.RootElement.Clone(), new DateTimeOffset(valid.ValidTo, TimeSpan.Zero));
         return claims.PrincipalFor(provider) is null
@@ -75,16 +84,20 @@ internal static class OidcTokens
     }
 
     private static Task<TokenValidationResult> VerifyAsync(
-        IdentityProvider provider, string token, IEnumerable<SecurityKey> keys) =>
+        IdentityProvider provider, string token, IEnumerable<SecurityKey> keys, bool checksClaims) =>
         new JsonWebTokenHandler().ValidateTokenAsync(token, new TokenValidationParameters
         {
             ValidIssuer = provider.Issuer,
             ValidAudience = provider.Audience,
+#pragma warning disable CA5404 // a pass without these checks never grants access
+            ValidateAudience = checksClaims,
+            ValidateLifetime = checksClaims,
+            RequireExpirationTime = checksClaims,
+#pragma warning restore CA5404
             IgnoreTrailingSlashWhenValidatingAudience = false,
             IssuerSigningKeys = keys,
             ValidAlgorithms = Algorithms,
             RequireSignedTokens = true,
-            RequireExpirationTime = true,
             ClockSkew = ClockSkew,
         });
 

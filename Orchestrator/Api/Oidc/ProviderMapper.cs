@@ -69,6 +69,10 @@ internal static class ProviderMapper
             }) ?? provider.Groups,
             Rules = Items("Rules", request.Rules, MaxMappings, rule => Rule(rule, space)) ?? provider.Rules,
         };
+        if (!provider.SignIn && !provider.Groups.IsEmpty && provider.GroupsClaim != "groups"
+            && !OwnerClaims.Contains(provider.GroupsClaim))
+            throw ApiException.Bad("GroupsClaim: any user of a shared issuer may be able to choose the value of "
+                + $"{provider.GroupsClaim}: use a rule that also names an owner");
         return provider.SignIn || (provider.ClientSecret.Length == 0 && provider.Scopes.IsEmpty)
             ? provider
             : throw ApiException.Bad("ClientSecret and Scopes apply only to logins, which need ClientID");

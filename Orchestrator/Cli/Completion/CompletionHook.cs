@@ -44,7 +44,7 @@ internal static class CompletionHook
         {
             Host = typed.Host ?? run.Globals.Host, Namespace = typed.Namespace ?? run.Globals.Namespace,
             Context = typed.Context ?? run.Globals.Context,
-        }, run.Context).Select();
+        }, run.Context) { RenewsLogin = false }.Select();
         // ssh might ask for a password in the middle of the command line.
         using var transport = address.Transport;
         if (address.Ssh is not null)

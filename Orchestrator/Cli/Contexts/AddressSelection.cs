@@ -12,6 +12,9 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     private const string TokenFileVariable = "SWARMNET_TOKEN_FILE";
     private const string CaVariable = "SWARMNET_CA_CERT";
 
+    /// <summary>False where the process may exit before a renewed login is saved, which would lose it.</summary>
+    public bool RenewsLogin { get; init; } = true;
+
     /// <returns>one name or a comma-separated list; <see cref="ContextStore.Default"/> if a host is given</returns>
     public string ContextName()
     {
@@ -127,7 +130,9 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         if (settings.Login is not null || !settings.HasCredential)
             return target with
             {
-                Token = new LoginRenewal(context, name, settings).TokenAsync,
+                Token = RenewsLogin
+                    ? new LoginRenewal(context, name, settings).TokenAsync
+                    : _ => Task.FromResult(settings.Login?.Token),
                 CredentialHint = LoginRenewal.HintFor(name),
             };
         return target with { Token = _ => Task.FromResult(settings.Token), CredentialHint = import };

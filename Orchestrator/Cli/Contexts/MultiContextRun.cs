@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Contexts;
@@ -30,6 +31,8 @@ internal static class MultiContextRun
         foreach (var name in names.Where(name => name != ContextStore.Default))
             ContextStore.Of(context).Read(name); // a misspelt name must not leave a deployment half done
         var input = new Lazy<byte[]>(() => ReadInput(context));
+        // A path may name a pipe, which is empty when it is read again.
+        var files = new ConcurrentDictionary<string, byte[]>(StringComparer.Ordinal);
         var output = new MergedOutput(context.Out);
         List<int> codes = [];
         foreach (var name in names.TakeWhile(_ => !codes.Contains(ExitCode.Interrupted)))
@@ -42,6 +45,7 @@ internal static class MultiContextRun
                 {
                     Out = data, Error = error, OutIsTerminal = false, ErrorIsTerminal = false,
                     OpenInput = () => new MemoryStream(input.Value, writable: false),
+                    ReadFile = path => files.GetOrAdd(path, context.ReadFile),
                 }));
             }
             catch (CliException e)

@@ -25,7 +25,9 @@ internal static class DoctorCommand
         if (isJson)
             run.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
         else
-            Write(run.Out, findings);
+            Write(run.Out, [.. findings.Select(one => one.Fix is { } fix
+                ? one with { Fix = run.Hints.Apply(fix) }
+                : one)]);
         return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
     }
 
