@@ -75,6 +75,21 @@ public sealed class ServiceHookTests
     }
 
     [Test]
+    public async Task A_call_updates_the_service_of_the_hooks_namespace()
+    {
+        var own = await ServiceAsync();
+        await host.CreateNamespaceAsync("blue");
+        var user = await host.CreateUserAsync("bea", "deployer:blue");
+        TestUsers.Expect(201, await user.PostAsync("/services/create",
+            $$$"""{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"{{{registry.Host}}}/app:1"} } }"""));
+        var hook = TestUsers.Expect(201, await user.PostAsync("/service-hooks/create?service=web", ""));
+        var digest = registry.Push("app", "2", "linux/amd64");
+        TestUsers.Expect(200, await CallAsync($"{hook.Json["Path"]}?tag=2"));
+        Assert.That(host.State.In("blue").ServiceNamed("web")!.Spec.Template.Container.Image, Does.EndWith($"app:2@{digest}"));
+        Assert.That(host.State.Service(own.Id)!.Revision, Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task A_new_tag_is_pinned_and_the_history_names_the_hook()
     {
         var service = await ServiceAsync();

@@ -1,7 +1,9 @@
 using Orchestrator.Agents;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.Docker;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -16,6 +18,7 @@ public sealed class NamespaceSchedulingTests
     public void SetUp()
     {
         _plane.Propose(new Transaction { Format = Formats.Teams });
+        _plane.Apply(Change.Create(new ClusterNamespace { Name = "blue" }), Change.Create(new ClusterNamespace { Name = "red" }));
         _plane.AddNode("one", ControlPlane.WithNetworks);
         Upgrade(AgentAbilities.Teams | AgentAbilities.Volumes);
     }
@@ -114,6 +117,84 @@ public sealed class NamespaceSchedulingTests
         Assert.That(_plane.Wanted(service).Single().Status.Error, Does.Contain("required network net-net was removed"));
     }
 
+    [TestCase(MountType.Bind, "/srv/pg", null, true)]
+    [TestCase(MountType.Volume, "data", "/srv/pg", true)]
+    [TestCase(MountType.Volume, "data", null, false)]
+    public void A_writer_waits_for_another_namespace_only_on_a_host_path(MountType type, string source, string? device, bool waits)
+    {
+        var mount = new Mount
+        {
+            Type = type, Source = source, Target = "/data",
+            Volume = device is null ? null : new()
+            {
+                Driver = new() { Name = "local", Options = StringMap.Empty.Add("type", "none").Add("o", "bind").Add("device", device) },
+            },
+        };
+        var old = _plane.Running(Add("", "old", Mounting(mount))).Single();
+        _plane.Apply(Change.Delete(_plane.State.Service(old.ServiceId)!));
+        var id = _plane.AddService("db", 1, spec => Mounting(mount)(spec) with { Namespace = "blue" });
+        _plane.Settle();
+        _plane.Report(_plane.Wanted(id).Single(), TaskState.Ready);
+        _plane.Settle();
+        var task = _plane.Wanted(id).Single();
+        Assert.That(task.Desired, Is.EqualTo(waits ? TaskState.Ready : TaskState.Running));
+        if (waits)
+            Assert.That(new TaskMapper(_plane.State.In("blue")).Problem(task), Does.StartWith("waiting for a task of another namespace to stop"));
+        _plane.Converge();
+        Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public void A_hint_to_reset_a_volume_names_its_namespace()
+    {
+        var id = Add("blue", "db", Mounting("data"));
+        _plane.ChangeNode("one", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
+        _plane.Converge();
+        _plane.Advance(TimeSpan.FromMinutes(1));
+        _plane.Converge();
+        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.EndWith("swarmnet volume reset data --namespace blue"));
+        Assert.That(EngineVolumes.MissingText(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), false),
+            Does.Contain("reset --node one data --namespace blue;").And.EndWith("reset data --namespace blue"));
+    }
+
+    [TestCase("", 128, true)]
+    [TestCase("", 129, false)]
+    [TestCase("blue", 128, true)]
+    [TestCase("blue", 129, false)]
+    [TestCase("a-name-that-is-too-long-for-a-namespace", 1, false)]
+    public void The_prefix_does_not_count_towards_the_length_of_a_listed_volume(string space, int length, bool isListed) =>
+        Assert.That(EngineVolumes.IsNamed(EngineNames.Of(space, new string('x', length))), Is.EqualTo(isListed));
+
+    [TestCase("blue", "tier", HostRestrictions.None, true)]
+    [TestCase("", "swarmnet.service-account", HostRestrictions.None, true)]
+    [TestCase("", "tier", HostRestrictions.NoHostVolumes, true)]
+    [TestCase("", "tier", HostRestrictions.None, false)]
+    public void A_downgraded_agent_does_not_start_a_task_that_it_cannot_isolate(
+        string space, string label, HostRestrictions restrictions, bool isStopped)
+    {
+        Upgrade(AgentAbilities.Teams | AgentAbilities.Volumes | AgentAbilities.TaskFiles);
+        var id = _plane.AddService("db", 1, spec => Mounting("data")(Labelled(label, "bot")(spec)) with
+        {
+            Namespace = space, Restrictions = restrictions,
+        });
+        _plane.Settle();
+        Assert.That(AssignmentOf(id).Desired, Is.LessThan(TaskState.Shutdown));
+        Assert.That(AssignmentOf(id, isOlderAgent: true).Desired == TaskState.Shutdown, Is.EqualTo(isStopped));
+        _plane.Converge();
+        Assert.That(AssignmentOf(id, isOlderAgent: true).Desired, Is.EqualTo(TaskState.Running));
+    }
+
+    [Test]
+    public void A_task_that_a_downgraded_agent_has_ended_is_replaced_and_says_why_it_waits()
+    {
+        var id = _plane.AddService("web", 1, spec => spec with { Namespace = "blue" });
+        _plane.Settle();
+        Upgrade(AgentAbilities.Volumes);
+        _plane.Report(_plane.Wanted(id).Single(), AssignmentOf(id, isOlderAgent: true).Desired);
+        _plane.Converge();
+        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
+    }
+
     private void Upgrade(AgentAbilities abilities) =>
         _plane.ChangeNode("one", node => node with { Description = node.Description with { Abilities = abilities } });
 
@@ -125,17 +206,20 @@ public sealed class NamespaceSchedulingTests
         return id;
     }
 
-    private Assignment AssignmentOf(ServiceId service) => AssignmentDiff
-        .Between(AssignmentView.Nothing, _plane.State, new NodeId("one"), _ => false).Put.Single(task => task.ServiceId == service);
+    private Assignment AssignmentOf(ServiceId service, bool isOlderAgent = false) => AssignmentDiff
+        .Between(AssignmentView.Nothing, _plane.State, new NodeId("one"), _ => false, isOlderAgent).Put.Single(task => task.ServiceId == service);
 
     private static Func<ServiceSpec, ServiceSpec> Labelled(string label, string value) =>
         spec => spec with { Labels = spec.Labels.Add(label, value) };
 
-    private static Func<ServiceSpec, ServiceSpec> Mounting(string source) => spec => spec with
+    private static Func<ServiceSpec, ServiceSpec> Mounting(string source) =>
+        Mounting(new Mount { Type = MountType.Volume, Source = source, Target = "/data" });
+
+    private static Func<ServiceSpec, ServiceSpec> Mounting(Mount mount) => spec => spec with
     {
         Template = spec.Template with
         {
-            Container = spec.Template.Container with { Mounts = [new() { Type = MountType.Volume, Source = source, Target = "/data" }] },
+            Container = spec.Template.Container with { Mounts = [mount] },
         },
     };
 }

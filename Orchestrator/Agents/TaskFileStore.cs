@@ -79,7 +79,8 @@ internal sealed class TaskFileStore(string root)
         {
             if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
                 throw new RuntimeException(RuntimeFailure.NotYet,
-                    $"waiting for a token of service account {name}: see swarmnet service-account ls");
+                    $"waiting for a token of service account {name}: see swarmnet service-account ls"
+                    + Namespaces.Flag(task.Namespace));
             var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), string.Join(',', _tokens.Hosts));
             try
             {

@@ -38,8 +38,9 @@ internal sealed record AssignmentDelta(
 internal static class AssignmentDiff
 {
     /// <param name="isHeld">the task is to run on for now, whatever is wanted of it</param>
+    /// <param name="isOlderAgent">it lacks <see cref="AgentAbilities.Teams"/></param>
     public static AssignmentDelta Between(
-        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld)
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false)
     {
         var tasks = state.TasksOn(node);
         var held = view.Held;
@@ -55,10 +56,12 @@ internal static class AssignmentDiff
             if (task is null && told is not null)
                 removed.Add(new TaskId(key));
             else if (ToldOf(task, runsOn) is { } desired && desired != told)
-                put.Add(AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state) with
-                {
-                    Desired = desired,
-                });
+            {
+                var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
+                var mustStop = isOlderAgent && desired < TaskState.Shutdown
+                    && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions);
+                put.Add(assignment with { Desired = mustStop ? TaskState.Shutdown : desired });
+            }
         }
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), new AssignmentView(tasks, held));
     }
@@ -74,6 +77,14 @@ internal static class AssignmentDiff
         _ when isHeld || task.Desired == TaskState.Complete => TaskState.Running,
         _ => task.Desired,
     };
+
+    /// <summary>
+    /// An agent that was downgraded after the placement would create the container with the default namespace's volumes
+    /// and without its security settings. It ends the task instead, and the scheduler places the replacement.
+    /// </summary>
+    private static bool NeedsNewerAgent(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
+        task.Status.State is not (TaskState.Starting or TaskState.Running)
+        && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
     /// <summary>Ended tasks stay assigned until they are deleted: their containers hold logs.</summary>
     public static bool IsAssigned(ServiceTask task) => task.Status.State >= TaskState.Assigned;

@@ -167,7 +167,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
 
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
-        var delta = AssignmentDiff.Between(_view, state, session.Node, context.Held.Has);
+        var isOlder = !Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Teams);
+        var delta = AssignmentDiff.Between(_view, state, session.Node, context.Held.Has, isOlder);
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)
             return;

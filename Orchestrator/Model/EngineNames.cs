@@ -24,6 +24,9 @@ public static class EngineNames
         ? engineName[(Prefix.Length + space.Length + 1)..]
         : engineName;
 
+    /// <summary>The arguments that select the object in a suggested command.</summary>
+    public static string Arguments(string engineName) => Plain(engineName) + Namespaces.Flag(NamespaceOf(engineName));
+
     /// <summary>Volume plugins may ignore case, or take a name as a path.</summary>
     /// <param name="name">with templates expanded</param>
     /// <returns>why the name could lead to an object of another namespace; null if it cannot</returns>

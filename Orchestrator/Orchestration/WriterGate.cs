@@ -8,7 +8,8 @@ namespace Orchestrator.Orchestration;
 /// <summary>
 /// Holds back a single writer (<see cref="WritableMounts.NeedSingleWriter"/>) while a predecessor may run on a
 /// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping
-/// source (<see cref="MountSources"/>) and whose slot or service was removed.
+/// source (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all
+/// namespaces, so a predecessor may belong to another one.
 /// </summary>
 internal sealed class WriterGate
 {
@@ -25,8 +26,7 @@ internal sealed class WriterGate
         var wanted = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
         var slots = wanted.Select(task => task.Place).ToHashSet();
         _removedBySource = tasks.Where(task => !slots.Contains(task.Place))
-            .Concat(TasksOfRemovedServices(state.Unscoped)
-                .Where(old => !tasks.IsEmpty && state.SpecOf(old).Namespace == state.SpecOf(tasks[0]).Namespace))
+            .Concat(TasksOfRemovedServices(state.Unscoped))
             .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
         _sharedSources = _removedBySource.Count == 0
@@ -69,10 +69,18 @@ internal sealed class WriterGate
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);
 
-    /// <summary>A volume that binds a directory has two sources: its name and the path.</summary>
-    private IEnumerable<string> SourcesOf(ServiceTask task) => WritableMounts.Of(_state.SpecOf(task).Template.Container)
-        .SelectMany(mount => new[] { mount.Source, VolumeDrivers.BoundPath(mount.Volume?.Driver) }).OfType<string>()
-        .Select(source => MountSources.Normalize(Expand(source, task)));
+    /// <summary>A volume that binds a directory has two sources: its name in the engine, and the path.</summary>
+    private IEnumerable<string> SourcesOf(ServiceTask task)
+    {
+        var spec = _state.SpecOf(task);
+        foreach (var mount in WritableMounts.Of(spec.Template.Container))
+        {
+            var source = MountSources.Normalize(Expand(mount.Source, task));
+            yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;
+            if (VolumeDrivers.BoundPath(mount.Volume?.Driver) is { } path)
+                yield return MountSources.Normalize(Expand(path, task));
+        }
+    }
 
     private string Expand(string source, ServiceTask task)
     {

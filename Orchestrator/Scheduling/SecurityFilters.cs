@@ -26,7 +26,7 @@ internal static class SecurityFilters
     {
         Wakes = WakeEvents.NodeReady,
         Detail = (group, candidate) => RefusalDetails.Version(
-            candidate, NewFeature(group.Request.Spec, group.Request.Restrictions) ?? "namespaces"),
+            candidate, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions) ?? "namespaces"),
     };
 
     public static NodeFilter HostAccess { get; } = new(
@@ -43,21 +43,10 @@ internal static class SecurityFilters
         && node.Description.Runtime == NodeDescription.ProcessRuntime;
 
     public static AgentAbilities RequiredAbilities(ServiceSpec spec, HostRestrictions restrictions) =>
-        NewFeature(spec, restrictions) is null
+        SecurityFeatures.FirstOf(spec, restrictions) is null
             ? AgentAbilities.None
             : AgentAbilities.Teams | NodeAllowances.RequiredBy(spec.Labels)
                 | (ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? AgentAbilities.TaskFiles : 0);
-
-    /// <summary>The first feature of the spec that an older agent would ignore.</summary>
-    private static string? NewFeature(ServiceSpec spec, HostRestrictions restrictions) =>
-        spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0
-            ? "seccomp, AppArmor and SELinux settings"
-        : NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None ? "privileged tasks, devices and host PID"
-        : ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? "service accounts"
-        : restrictions.HasFlag(HostRestrictions.NoHostVolumes)
-            && spec.Template.Container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 })
-            ? "named volumes for users without the permission \"use host-mount\""
-        : null;
 
     private static AgentAbilities Denied(SpecialNodes group, Candidate candidate) =>
         group.Request.Needs & ~candidate.Node.Description.Abilities

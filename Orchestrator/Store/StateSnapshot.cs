@@ -111,6 +111,10 @@ public sealed class StateSnapshot
 
     public SilenceLimits SilenceLimits => SilenceLimits.Of(Cluster?.Spec, Nodes.Count);
 
+    /// <summary>A namespace's row outlives all its objects, so without one the default view needs no filter.</summary>
+    private bool HasOtherNamespaces => All(StoredKinds.Namespaces) is var rows
+        && rows.Count > (rows.ContainsKey(Namespaces.Default) ? 1 : 0);
+
     /// <summary>The view of one namespace. It takes constant time.</summary>
     /// <param name="space">as stored</param>
     public StateSnapshot In(string space)
@@ -118,7 +122,8 @@ public sealed class StateSnapshot
         if (space == Scope)
             return this;
         var view = (StateSnapshot)MemberwiseClone();
-        (view._unscoped, view.Scope, view._isVisible) = (Unscoped, space, view.IsVisible);
+        (view._unscoped, view.Scope) = (Unscoped, space);
+        view._isVisible = space.Length == 0 && !Unscoped.HasOtherNamespaces ? null : view.IsVisible;
         return view;
     }
 
@@ -188,7 +193,7 @@ public sealed class StateSnapshot
 
     /// <summary>Ids of services that have revisions, gone ones included: revisions go last.</summary>
     public IEnumerable<string> ServicesWithHistory =>
-        Scope is null ? ByService.Keys : ByService.Keys.Where(id => IsOwn(new ServiceId(id)));
+        _isVisible is null ? ByService.Keys : ByService.Keys.Where(id => IsOwn(new ServiceId(id)));
 
     /// <summary>The spec a task was made from. It is there as long as the task is.</summary>
     public ServiceSpec SpecOf(ServiceTask task)
@@ -266,7 +271,7 @@ public sealed class StateSnapshot
 
     internal static string UnplacedKey(ServiceTask task) => $"{task.ServiceId.Value}/{task.Key}";
 
-    private ServiceContent ContentOf(ServiceId service) => Scope is null || IsOwn(service)
+    private ServiceContent ContentOf(ServiceId service) => _isVisible is null || IsOwn(service)
         ? ByService.GetValueOrDefault(service.Value, ServiceContent.None)
         : ServiceContent.None;
 

@@ -23,7 +23,11 @@ internal static class EventStream
         await foreach (var change in manager.Store.WatchAsync(0, ct))
         {
             var log = change.Snapshot.Events;
-            List<EventDto> next = [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace)).Select(Write)];
+            // Earlier events belong to a removed namespace of the same name. The default one's row has another key.
+            var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
+                ?? DateTimeOffset.MinValue;
+            List<EventDto> next =
+                [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace, since)).Select(Write)];
             if (log.Forgotten.IsBehind(place))
                 next.Insert(0, Gap(log.ForgottenAt));
             place = EventPlace.Behind(change.Snapshot.Index);
@@ -44,8 +48,9 @@ internal static class EventStream
             $"events until {from.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} are no longer retained")),
     }, place: null);
 
-    private static bool IsVisible(ClusterEvent one, string space) => one.Type == StoredKinds.Nodes.Name
-        || one.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space;
+    private static bool IsVisible(ClusterEvent one, string space, DateTimeOffset since) =>
+        one.Type == StoredKinds.Nodes.Name
+        || (one.At >= since && one.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space);
 
     private static EventDto Write(string type, string action, DateTimeOffset at, EventActorDto actor, string? place) =>
         new()

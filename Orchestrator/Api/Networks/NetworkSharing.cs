@@ -42,18 +42,20 @@ internal static class NetworkSharing
     {
         var network = Own(state, text);
         var removed = Stored(state, network, names).Intersect(network.SharedWith).ToArray();
+        List<Change> changes = [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
         foreach (var space in removed)
         {
             var users = NetworkUsers.Of(state.In(space), network.Id);
-            var user = users.Services.FirstOrDefault()?.Spec ?? users.Tasks.Select(state.SpecOf).FirstOrDefault();
+            var user = users.Services.FirstOrDefault()?.Spec
+                ?? users.Tasks.Where(task => !NetworkWrites.IsAbandoned(state, task)).Select(state.SpecOf)
+                    .FirstOrDefault();
             if (user is not null)
                 throw ApiException.Conflict(
                     $"network {network.Spec.Name} is in use by service {user.Name} of namespace "
                     + $"{Namespaces.FromStored(space)}: detach it, and wait for its tasks to stop", ErrorCodes.InUse);
+            changes.AddRange(users.Tasks.Select(task => NetworkWrites.Detach(task, network.Id)));
         }
-        return removed.Length == 0
-            ? []
-            : [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
+        return removed.Length == 0 ? [] : changes;
     }
 
     /// <summary>Its DNS server would give the default namespace's tasks the names of other namespaces.</summary>

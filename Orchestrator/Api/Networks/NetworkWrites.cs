@@ -106,9 +106,13 @@ internal static class NetworkWrites
     private static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is not { } node || state.Node(node) is not { IsDown: false };
 
-    /// <summary>
-    /// A lost node's tasks give up their addresses: others reach them no more, and nobody can say when they end.
-    /// </summary>
+    /// <summary>Such a task keeps no network: others cannot reach it, and nobody can say when it ends.</summary>
+    public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
+        IsLeaving(state.Unscoped, task) && IsLost(state, task);
+
+    public static Change Detach(ServiceTask task, NetworkId network) =>
+        Change.Update(task with { Addresses = [.. task.Addresses.Where(address => address.Network != network)] });
+
     private static IEnumerable<Change> Removal(StateSnapshot state, SwarmNetwork network)
     {
         if (IsUsedElsewhere(state.Unscoped, network))
@@ -119,7 +123,7 @@ internal static class NetworkWrites
                 + $"{Name(publishes)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
         var users = NetworkUsers.Of(state, network.Id);
-        var lost = users.Tasks.Where(task => IsLeaving(state, task) && IsLost(state, task)).ToArray();
+        var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
         string[] inUse =
         [
             .. users.Services.Select(service => $"service {Name(service)}"),
@@ -133,16 +137,13 @@ internal static class NetworkWrites
             throw ApiException.Bad(
                 $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MostNamed))}"
                 + (inUse.Length > MostNamed ? $" and {inUse.Length - MostNamed} more" : ""), ErrorCodes.InUse);
-        return lost.Select(task => Change.Update(task with
-        {
-            Addresses = [.. task.Addresses.Where(address => address.Network != network.Id)],
-        })).Append(Change.Delete(network));
+        return lost.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
     }
 
     private static bool IsUsedElsewhere(StateSnapshot state, SwarmNetwork network)
     {
         var users = NetworkUsers.Of(state, network.Id);
-        return users.Tasks.Select(state.SpecOf)
+        return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
             .Concat(state.Services.Values.Select(service => service.Spec).Where(spec => network.Spec.Ingress
                 && state.NetworksOf(spec).Any(used => used.Id == network.Id)))
             .Concat(users.Services.Select(service => service.Spec))

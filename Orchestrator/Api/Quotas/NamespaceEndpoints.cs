@@ -79,9 +79,27 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         await context.RequireManager(http).UntilAcceptedAsync(state =>
         {
             Dependents.RequireNone(state, Claim.OnNamespace(name), $"namespace {name}");
-            return [Change.Delete(Find(state, name))];
+            var row = Find(state, name);
+            RequireNoLeftovers(state.In(name), name);
+            return [Change.Delete(row)];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+
+    /// <summary>These hold no claim, but a new namespace of the same name would inherit them.</summary>
+    private static void RequireNoLeftovers(StateSnapshot view, string name)
+    {
+        if (view.Revisions.Values.FirstOrDefault() is { } revision)
+            throw ApiException.Conflict(
+                $"namespace {name} still has tasks or revisions of the removed service {revision.Spec.Name}: try "
+                + "again when its tasks have stopped; if their node is down, bring it back or remove it",
+                ErrorCodes.InUse);
+        foreach (var node in view.Nodes.Values)
+            foreach (var volume in node.Description.Volumes?.Volumes ?? [])
+                if (EngineNames.NamespaceOf(volume.Name) == name)
+                    throw ApiException.Conflict(
+                        $"namespace {name} still has a volume on node {node.Description.Hostname}: run docker volume "
+                        + $"rm {volume.Name} there, or remove the node", ErrorCodes.InUse);
     }
 
     private static ClusterNamespace New(ManagerContext manager, string name) =>

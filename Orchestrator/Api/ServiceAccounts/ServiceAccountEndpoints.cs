@@ -87,7 +87,8 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         if (ServicesByAccount(state, account.Namespace)[account.Name].FirstOrDefault() is { } service)
             throw ApiException.Conflict(
                 $"service {service} still uses a removed service account named {account.Name}: choose another name, "
-                + $"or first run swarmnet service update --service-account \"\" {service}", ErrorCodes.InUse);
+                + $"or first run swarmnet service update --service-account \"\" {service}"
+                + Namespaces.Flag(account.Namespace), ErrorCodes.InUse);
         return [Change.Create(account), .. required];
     }
 

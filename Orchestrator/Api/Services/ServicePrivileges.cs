@@ -79,7 +79,7 @@ internal static class ServicePrivileges
                 guards.Add(Change.Require(account));
             else if (old is null || ServiceOptions.ServiceAccount.Of(old.Spec) != name)
                 throw ApiException.Bad($"label {ServiceOptions.ServiceAccount.Label}: service account {name} does not "
-                    + "exist: create it with swarmnet service-account create");
+                    + $"exist: create it with swarmnet service-account create{Namespaces.Flag(next.Namespace)}");
         }
 
         var isChecked = !caller.Has(Unchecked);

@@ -95,9 +95,12 @@ internal sealed class TaskMapper(StateSnapshot state)
             return null;
         if (!_writers.TryGetValue(task.ServiceId, out var writers))
             _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
-        return writers.PredecessorOf(task) is { } old && (old.ServiceId != task.ServiceId || old.Place != task.Place)
-            ? $"waiting for task {state.NameOf(old)}.{old.Id} to stop, because it writes to the same mount"
-            : null;
+        if (writers.PredecessorOf(task) is not { } old || (old.ServiceId == task.ServiceId && old.Place == task.Place))
+            return null;
+        var name = state.SpecOf(old).Namespace == state.SpecOf(task).Namespace
+            ? $"task {state.NameOf(old)}.{old.Id}"
+            : "a task of another namespace";
+        return $"waiting for {name} to stop, because it writes to the same mount";
     }
 
     /// <summary>The versions of secrets and configs that it was replaced for; null when it was not, or not for them.

@@ -30,7 +30,7 @@ internal static class VolumeDiagnosis
         {
             var (node, copy) = (state.Node(volume.NodeId), view.Describe(volume));
             var name = Namespaces.Qualify(volume.Namespace, volume.PlainName);
-            var argument = volume.PlainName + (volume.Namespace.Length > 0 ? $" --namespace {volume.Namespace}" : "");
+            var argument = EngineNames.Arguments(volume.Name);
             var orReset = $"or start with an empty volume: swarmnet volume reset {argument}";
             if (view.IsMissing(volume))
                 yield return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",

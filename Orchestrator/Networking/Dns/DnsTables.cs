@@ -18,7 +18,9 @@ internal static class DnsTables
             {
                 Name = network.Name.ToLowerInvariant(),
                 Internal = network.Internal,
-                Names = network.IsShared ? shared.QualifiedOn(network) : NamesOn(network, view, space: null),
+                Names = network.IsShared
+                    ? shared.QualifiedOn(network)
+                    : NamesOn(network, view.Services.Values, view.Tasks.Values),
             };
 
         // Older managers do not send these settings.
@@ -65,16 +67,15 @@ internal static class DnsTables
             ? null
             : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isGuest, isGuest);
 
-    /// <param name="space">only the names of this namespace; null for all</param>
-    internal static Dictionary<string, NamedAddresses> NamesOn(RoutedNetwork network, NetworkView view, string? space)
+    internal static Dictionary<string, NamedAddresses> NamesOn(
+        RoutedNetwork network, IEnumerable<RoutedService> services, IEnumerable<RoutedTask> candidates)
     {
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
 
         // What shares a network only because it publishes ports has no names there.
         if (network.Ingress)
             return names;
-        var tasks = view.Tasks.Values
-            .Where(task => space is null || space == (task.IsGuest ? network.Namespace : task.Namespace))
+        var tasks = candidates
             .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
             .Where(pair => pair.Address is not null)
             .ToArray();
@@ -88,7 +89,7 @@ internal static class DnsTables
 
         var idle = new List<(string Name, NetworkAddress Address)>();
         var byService = tasks.ToLookup(pair => pair.Task.Service);
-        foreach (var service in view.Services.Values.Where(service => space is null || space == service.Namespace))
+        foreach (var service in services)
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
             {
                 var own = byService[service.Id]

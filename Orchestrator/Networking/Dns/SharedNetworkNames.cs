@@ -12,16 +12,20 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
     private const string Domain = "swarmnet.internal";
 
     private readonly Dictionary<(NetworkId, string), int> _numbers = [];
+    private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _plain = [];
 
-    /// <summary>The names that every client on the network may use.</summary>
+    /// <summary>The names that every client on the network may use. Call it before <see cref="NumberOf"/>.</summary>
     public Dictionary<string, NamedAddresses> QualifiedOn(RoutedNetwork network)
     {
-        var spaces = view.Services.Values.Select(service => service.Namespace)
-            .Concat(view.Tasks.Values.Select(task => task.Namespace)).Append(network.Namespace).Distinct();
+        var services = view.Services.Values.ToLookup(service => service.Namespace);
+        var tasks = view.Tasks.Values.ToLookup(task => task.IsGuest ? network.Namespace : task.Namespace);
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
-        foreach (var space in spaces)
-            foreach (var (name, addresses) in DnsTables.NamesOn(network, view, space))
+        foreach (var space in services.Select(group => group.Key).Union(tasks.Select(group => group.Key)))
+        {
+            var plain = _plain[(network.Id, space)] = DnsTables.NamesOn(network, services[space], tasks[space]);
+            foreach (var (name, addresses) in plain)
                 names[$"{name}{SuffixOf(space)}"] = addresses;
+        }
         return names;
     }
 
@@ -33,7 +37,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
             return network.Number;
         if (_numbers.TryGetValue((network.Id, space), out var number))
             return number;
-        var (common, names) = (table.Networks[network.Number], DnsTables.NamesOn(network, view, space));
+        var (common, names) = (table.Networks[network.Number], _plain.GetValueOrDefault((network.Id, space)) ?? []);
         var suffix = SuffixOf(space);
         // Reverse lookups return the plain names of the client's own namespace.
         foreach (var (name, addresses) in common.Names)

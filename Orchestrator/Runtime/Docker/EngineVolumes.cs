@@ -11,7 +11,10 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 {
     private const int AnonymousNameLength = 64;
 
-    /// <summary>Longer names are not listed; with <see cref="VolumeInventory.MaxVolumes"/> about 150 KB.</summary>
+    /// <summary>
+    /// Without a namespace's prefix. Longer names are not listed, which keeps
+    /// <see cref="VolumeInventory.MaxVolumes"/> of them below 200 KB.
+    /// </summary>
     private const int MaxNameLength = 128;
 
     private const int MaxIdLength = 16;
@@ -53,12 +56,16 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     {
         foreach (var volume in task.RequiredVolumes)
             if (await FindAsync(volume.EngineName, ct) is var found && !volume.Matches(found))
-                throw new RuntimeException(
-                    RuntimeFailure.NotYet,
-                    $"volume {EngineNames.Plain(volume.EngineName)} was "
-                    + $"{(found is null ? "deleted" : "deleted and created again")} on "
-                    + $"this node: restore its data, then run swarmnet volume reset --node {task.NodeId} "
-                    + $"{volume.Name}; or start with an empty volume: swarmnet volume reset {volume.Name}");
+                throw new RuntimeException(RuntimeFailure.NotYet, MissingText(volume, task.NodeId, found is not null));
+    }
+
+    internal static string MissingText(VolumeReference volume, NodeId node, bool isRecreated)
+    {
+        var arguments = volume.Name + Namespaces.Flag(EngineNames.NamespaceOf(volume.EngineName));
+        return $"volume {EngineNames.Plain(volume.EngineName)} was "
+            + $"{(isRecreated ? "deleted and created again" : "deleted")} on "
+            + $"this node: restore its data, then run swarmnet volume reset --node {node} "
+            + $"{arguments}; or start with an empty volume: swarmnet volume reset {arguments}";
     }
 
     /// <summary>Adds a notice to the task if the engine ignores the options of one of its volumes.</summary>
@@ -127,7 +134,9 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
     }
 
-    private static bool IsNamed(string? name) => name is { Length: > 0 and <= MaxNameLength }
+    internal static bool IsNamed(string? name) => name is { Length: > 0 }
+        && EngineNames.Plain(name).Length <= MaxNameLength
+        && EngineNames.NamespaceOf(name).Length <= Namespaces.MaxLength
         && !(name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower));
 
     private static EngineVolume Read(Engine.VolumeResponse volume)

@@ -80,12 +80,13 @@ internal static class RefusalDetails
         var asked = $"requires the {missing.Dependency.What} of {name}";
         if (missing.Service is null)
             return new($"{asked}, but no such service exists", "create the service, or specify another one");
+        var explain = $"swarmnet explain service {name}{Namespaces.Flag(group.Request.Spec.Namespace)}";
         return missing.On(candidate).Count == 0
             ? new($"{asked}, which has no task on the node",
-                $"run {name} on the node too: swarmnet explain service {name}")
+                $"run {name} on the node too: {explain}")
             : new($"{asked}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
                     + $"service's tasks; more tasks of {name} are pending",
-                $"see why those tasks are pending: swarmnet explain service {name}");
+                $"see why those tasks are pending: {explain}");
     }
 
     public static RefusalDetail Affinities(SpecialNodes group, Candidate candidate)

@@ -26,18 +26,18 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         var volume = Required.FirstOrDefault(one => one.IsAmbiguous) ?? Required[0];
         if (volume.IsAmbiguous)
             return new($"{volume.Detail}", WakeEvents.All);
-        var orReset = $"; or start with an empty volume: swarmnet volume reset {volume.PlainName}";
+        var orReset = $"; or start with an empty volume: swarmnet volume reset {volume.Arguments}";
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
         if (MissingOn(id) is { } other)
             return new($"{volume}, but {other}: copy the data to one node, then run swarmnet volume reset --node NODE "
-                + other.PlainName + orReset, WakeEvents.All);
+                + other.Arguments + orReset, WakeEvents.All);
         var candidate = table.Find(id.Value);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
-                + $"reset --node {rejoined} {volume.PlainName}", WakeEvents.All);
+                + $"reset --node {rejoined} {volume.Arguments}", WakeEvents.All);
         if (candidate is null)
             return new($"{volume}, which was removed from the cluster: restore the data on a node, then run swarmnet "
-                + $"volume reset --node NODE {volume.PlainName}{orReset}", WakeEvents.All);
+                + $"volume reset --node NODE {volume.Arguments}{orReset}", WakeEvents.All);
         var filter = NodeFilters.All.FirstRefusal(group, candidate)!;
         var detail = filter.Detail(group, candidate);
         var why = candidate.Node switch
@@ -61,11 +61,11 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// <summary>The cluster never used these copies, and cannot tell which one has the data.</summary>
     public bool IsAmbiguous { get; init; }
 
-    public string PlainName => EngineNames.Plain(Name);
+    public string Arguments => EngineNames.Arguments(Name);
 
     public RefusalDetail Detail => new(ToString(), IsAmbiguous
-        ? $"choose the copy that has the data with swarmnet volume reset --node NODE {PlainName}"
-        : $"keep the data by making that node available; or start empty: swarmnet volume reset {PlainName}");
+        ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Arguments}"
+        : $"keep the data by making that node available; or start empty: swarmnet volume reset {Arguments}");
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
 
@@ -74,7 +74,8 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
         .FirstOrDefault(node => node.IsReady && !IsOn(node.Id) && node.Description.Volumes?.Find(Name) is not null
             && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;
 
-    public override string ToString() => $"volume {PlainName} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
+    public override string ToString() =>
+        $"volume {EngineNames.Plain(Name)} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
         + string.Join(", ", Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal).Take(MaxNamed))
         + (Nodes.Length > MaxNamed ? $" and {Nodes.Length - MaxNamed} more" : "");
 }
