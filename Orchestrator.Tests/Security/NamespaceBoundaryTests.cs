@@ -164,8 +164,11 @@ public sealed class NamespaceBoundaryTests
         string? NameOf(ServiceTask task) => ServiceAccountTokens.CheckOf(tokens[task.Key])!(_host.State, now)?.Name;
     }
 
-    private async Task<Service> CreateAsync(string space, string spec) =>
-        _host.State.Service(new((string)Expect(201, await _host.PostAsync($"/ns/{space}/services/create", spec)).Json["ID"]!))!;
+    private async Task<Service> CreateAsync(string space, string spec)
+    {
+        var created = Expect(201, await _host.PostAsync($"/ns/{space}/services/create", spec));
+        return _host.State.Service(new((string)created.Json["ID"]!))!;
+    }
 
     private Task DescribeAsync(Func<NodeDescription, NodeDescription> change)
     {
