@@ -144,6 +144,13 @@ public sealed class WebUiUserTests
         Assert.That((await SendAsync(Watch, _deployer)).Status, Is.EqualTo(status));
     }
 
+    [Test]
+    public async Task A_command_cannot_run_a_template_inside_the_daemon()
+    {
+        Assert.That((await RunAsync("/run", "whoami --format json")).Code, Is.Zero);
+        Assert.That((await RunAsync("/run", "whoami --format {{.Name}}")).Error, Does.Contain("templates are not available"));
+    }
+
     private static string[] Texts(JsonNode? list) => [.. list!.AsArray().Select(text => (string)text!)];
 
     private async Task<(int Code, string Error)> RunAsync(string path, string line)
