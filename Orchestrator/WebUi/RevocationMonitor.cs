@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Api;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Model;

@@ -67,7 +67,7 @@ internal sealed class MergedOutput(TextWriter output)
             _table.Add([context, .. row]);
     }
 
-    private static JsonNode Labelled(string context, JsonObject json)
+    private static JsonObject Labelled(string context, JsonObject json)
     {
         json[Field] = context;
         return json;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
-using Orchestrator.Cli.Syntax;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Access;
