@@ -280,6 +280,97 @@ public sealed class ServicePrivilegesTests
         Assert.That(Service("app").Spec.Restrictions, Is.EqualTo(HostRestrictions.None));
     }
 
+    [Test]
+    public async Task A_service_that_is_named_like_an_id_does_not_hide_the_service_with_that_id()
+    {
+        var plain = await _host.CreateAsync(Spec("plain"));
+        var agent = await _host.CreateAsync(Spec("agent", Bind));
+        await _host.CreateAsync(Spec(agent.Key));
+        AssertDenied(await _deployer.CreateAsync(Spec("side", service: Label("volumes-from", agent.Key))), "use host-mount", "agent");
+
+        await _host.CreateAsync(Spec(plain.Key));
+        Expect(201, await _deployer.CreateAsync(Spec("side", service: Label("volumes-from", plain.Key))));
+        Expect(409, await _host.EditAsync(null, "plain", AddBind));
+    }
+
+    [Test]
+    public async Task A_sidecar_counts_while_its_update_can_be_rolled_back()
+    {
+        Expect(201, await _deployer.CreateAsync(Spec("side", service: Label("volumes-from", "agent"))));
+        Expect(200, await _host.EditAsync(_deployer, "side", spec => spec["Labels"] = new JsonObject()));
+        Assert.That(Expect(409, await _host.PostAsync("/services/create", Spec("agent", Bind))).Message, Does.Contain("remove side first"));
+
+        await _host.ApplyAsync(Change.Update(Service("side") with { UpdateStatus = new UpdateStatus { State = UpdateState.Completed } }));
+        await _host.CreateAsync(Spec("agent", Bind));
+    }
+
+    [TestCase(null, "data", false)]
+    [TestCase(VolumeInventory.MaxVolumes, "data", false)]
+    [TestCase(1, "data-{{.Node.ID}}", false)]
+    [TestCase(1, "long", false)]
+    [TestCase(1, "data", true)]
+    [TestCase(VolumeInventory.MaxVolumes, "v0", true)]
+    public async Task A_volume_that_its_node_does_not_report_needs_host_mounts(int? listed, string name, bool isAllowed)
+    {
+        await DescribeNodeAsync(node => node with
+        {
+            Volumes = listed is { } count
+                ? new() { Volumes = [.. Enumerable.Range(0, count).Select(i => new EngineVolume { Name = $"v{i}", IsLocal = true })] }
+                : null,
+        });
+        var source = name == "long" ? new string('x', 129) : name;
+        await _host.CreateAsync(Spec("app", $$""" "Mounts":[{"Type":"volume","Source":"{{source}}","Target":"/data"}] """));
+        var answer = await _deployer.GetAsync($"/swarmnet/v1/tasks/{(await RunAsync("app")).Id}/exec");
+        if (isAllowed)
+            Expect(200, answer);
+        else
+            AssertDenied(answer, "use host-mount", "does not report");
+    }
+
+    [Test]
+    public async Task A_generic_resource_needs_devices_until_a_node_offers_it_without_them()
+    {
+        var spec = Spec("app", task: """ "Resources":{"Reservations":{"GenericResources":[{"DiscreteResourceSpec":{"Kind":"seat","Value":1}}]}} """);
+        AssertDenied(await _deployer.CreateAsync(spec), "use device", "no node offers");
+        await DescribeNodeAsync(node => node with { Resources = new() { Generic = [new() { Kind = "seat", Unit = "a" }] } });
+        Expect(201, await _deployer.CreateAsync(spec));
+    }
+
+    [Test]
+    public async Task Finished_tasks_count_for_a_new_restriction_and_for_a_webhook()
+    {
+        await DescribeNodeAsync(node => node with { Runtime = "process" });
+        await _host.AddTaskAsync(await _host.CreateAsync(Spec("app")), 1, TaskState.Complete, FakeNode.Id.Value);
+        AssertDenied(await _host.EditAsync(_deployer, "app", spec => spec["Labels"] = new JsonObject { ["a"] = "b" }), "use process-runtime");
+        AssertDenied(await _deployer.PostAsync("/service-hooks/create?service=app", ""), "use process-runtime");
+        Expect(200, await _host.EditAsync(_deployer, "app", Scale));
+    }
+
+    [Test]
+    public async Task The_port_of_the_api_listener_needs_host_ports([Values(443, 8443)] int port)
+    {
+        _host.Context.TlsPort = port;
+        AssertDenied(await _deployer.CreateAsync(Spec("app", service: $$""" "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":{{port}} }]} """)), "use host-port");
+    }
+
+    [Test]
+    public async Task Only_a_new_source_makes_a_sidecar_write_the_access_settings()
+    {
+        Expect(201, await _deployer.CreateAsync(Spec("side", service: Label("volumes-from", "app"))));
+        var access = _host.State.Access;
+        Expect(200, await _host.EditAsync(_deployer, "side", Scale));
+        Assert.That(_host.State.Access, Is.SameAs(access));
+        Expect(200, await _host.EditAsync(_deployer, "side", spec => spec["Labels"]!["swarmnet.volumes-from"] = "other"));
+        Assert.That(_host.State.Access, Is.Not.SameAs(access));
+    }
+
+    [Test]
+    public async Task Many_parallel_creates_with_host_access_all_succeed()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(number => _host.CreateAsync(Spec($"app{number}", Bind))));
+        Assert.That(_host.State.Services.Values.Count(), Is.EqualTo(60));
+    }
+
     private static void AddBind(JsonNode spec) => spec.Container()["Mounts"] = JsonNode.Parse($"{{{Bind}}}")!["Mounts"]!.DeepClone();
 
     private Service Service(string name) => _host.State.ServiceNamed(name)!;

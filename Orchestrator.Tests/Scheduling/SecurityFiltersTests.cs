@@ -26,12 +26,10 @@ public sealed class SecurityFiltersTests
     }
 
     [Test]
-    public void Older_agents_get_no_profiles_and_no_named_volumes_of_restricted_services([Values] bool hasProfile)
+    public void Older_agents_get_no_profiles_and_no_restricted_services([Values] bool hasProfile)
     {
         AddNode("old", AgentAbilities.Volumes);
-        var container = hasProfile
-            ? new ContainerSpec { Image = "app", Profiles = new() { Seccomp = SeccompMode.Default } }
-            : new ContainerSpec { Image = "app", Mounts = [new Mount { Type = MountType.Volume, Source = "data", Target = "/data" }] };
+        var container = new ContainerSpec { Image = "app", Profiles = hasProfile ? new() { Seccomp = SeccompMode.Default } : null };
         var service = _plane.AddService("app", 1, spec => spec with
         {
             Restrictions = hasProfile ? HostRestrictions.None : HostRestrictions.NoHostVolumes,

@@ -100,7 +100,7 @@ public sealed class ApiContext : IDisposable
         if (caller.Namespace != Namespaces.Default
             && !manager.Store.Current.All(StoredKinds.Namespaces).ContainsKey(caller.Namespace))
             throw ApiException.Bad($"namespace {caller.Namespace} does not exist: see swarmnet namespace ls");
-        return manager.For(http) with { Audit = http.Features.Get<AuditTarget>() };
+        return manager.For(http) with { Audit = http.Features.Get<AuditTarget>(), TlsPort = TlsPort };
     }
 
     /// <exception cref="ApiException">this node is not an active manager</exception>

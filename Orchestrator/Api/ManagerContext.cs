@@ -33,6 +33,9 @@ public sealed record ManagerContext(
     /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
     internal AuditTarget? Audit { get; init; }
 
+    /// <inheritdoc cref="ApiContext.TlsPort"/>
+    internal int? TlsPort { get; init; }
+
     /// <summary>By namespace: serializes writes under a quota, which would otherwise refuse each other.</summary>
     internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; } = new(StringComparer.Ordinal);
 

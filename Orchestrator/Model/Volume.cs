@@ -72,12 +72,23 @@ public sealed record VolumeInventory
     /// <summary>Keeps a node's description below its size limit.</summary>
     public const int MaxVolumes = 1000;
 
+    /// <summary>Longer names are not listed; with <see cref="MaxVolumes"/> about 150 KB.</summary>
+    private const int MaxNameLength = 128;
+
+    private const int AnonymousNameLength = 64;
+
     [Key(0)] public ImmutableArray<EngineVolume> Volumes { get; init; } = [];
 
     /// <summary>Removals that the node has completed or given up.</summary>
     [Key(1)] public ImmutableArray<VolumeRemovalResult> Removals { get; init; } = [];
 
     public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
+
+    /// <summary>The volume is listed, or would be if it existed.</summary>
+    public bool Covers(string name) => CanList(name) && (Volumes.Length < MaxVolumes || Find(name) is not null);
+
+    public static bool CanList(string? name) => name is { Length: > 0 and <= MaxNameLength }
+        && !(name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower));
 }
 
 [MessagePackObject]

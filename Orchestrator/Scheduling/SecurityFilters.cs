@@ -54,9 +54,7 @@ internal static class SecurityFilters
             ? "seccomp, AppArmor and SELinux settings"
         : NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None ? "privileged tasks, devices and host PID"
         : ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? "service accounts"
-        : restrictions.HasFlag(HostRestrictions.NoHostVolumes)
-            && spec.Template.Container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 })
-            ? "named volumes for users without the permission \"use host-mount\""
+        : restrictions != HostRestrictions.None ? "services of users without host permissions"
         : null;
 
     private static AgentAbilities Denied(SpecialNodes group, Candidate candidate) =>

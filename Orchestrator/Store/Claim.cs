@@ -29,6 +29,10 @@ public static class Claim
 
     public static string OnRole(string name) => $"role/{name}/";
 
+    /// <summary>The prefix of the claims that lead to the services and revisions that share with this one.</summary>
+    /// <param name="space">as stored</param>
+    public static string OnSource(string space, string nameOrId) => $"source/{space}/{nameOrId.ToLowerInvariant()}/";
+
     /// <summary>Leads from the digest of a certificate or token to its user.</summary>
     public static string Credential(string digest) => $"credential/{digest}";
 
@@ -69,6 +73,7 @@ public static class Claim
         User user => user.Credentials.Select(credential => Credential(credential.Digest)),
         Node { Number: not 0 } node => [Node(node.Number)],
         Service service => OfService(service),
+        ServiceRevision revision => OfSources(revision.Spec, revision.Key),
         ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),
         AttachedContainer container => OfAddresses([container.Address]),
         _ => [],
@@ -86,7 +91,14 @@ public static class Claim
             yield return claim;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
+        foreach (var claim in OfSources(service.Spec, service.Key))
+            yield return claim;
     }
+
+    private static string[] OfSources(ServiceSpec spec, string owner) =>
+        Dependencies.Of(spec) is { IsEmpty: false } sources
+            ? [.. sources.Select(source => OnSource(spec.Namespace, source.Service) + owner)]
+            : [];
 
     private static IEnumerable<string> OfAddresses(ImmutableArray<NetworkAddress> addresses)
     {

@@ -42,6 +42,19 @@ public sealed class EngineSecurityTests
         Assert.That(engine.Requests.Any(request => request.Contains("containers/create", StringComparison.Ordinal)), Is.EqualTo(isAllowed));
     }
 
+    [Test]
+    public async Task A_restricted_sidecar_shares_only_plain_volumes([Values] bool isPlain, [Values] bool sharesVolumes)
+    {
+        await using var engine = await FakeEngine.StartAsync(context => context.Json(
+            isPlain ? """{"Driver":"local"}""" : """{"Driver":"local","Options":{"o":"bind","device":"/srv"}}"""));
+        using var client = engine.Client();
+        var task = RuntimeTasks.Task("t1") with { Privileges = new() { Restrictions = HostRestrictions.NoHostVolumes } };
+        var source = new SharedContainer(
+            new Dependency("db") { Network = true, Volumes = sharesVolumes }, "c1", [new() { Type = "volume", Name = "data" }]);
+        var failure = await Record(() => EngineSecurity.RequirePlainVolumesAsync(client, task, [source], default));
+        Assert.That(failure, sharesVolumes && !isPlain ? Does.Contain("volume data of db").And.Contain("use host-mount") : Is.Empty);
+    }
+
     [TestCase("""["name=apparmor"]""", "the SELinux settings have no effect")]
     [TestCase("""["name=apparmor","name=selinux"]""", "")]
     public async Task Profiles_that_the_engine_ignores_get_a_notice(string supported, string expected)

@@ -1,6 +1,7 @@
 using Orchestrator.Api.Access;
 using Orchestrator.Api.Quotas;
 using Orchestrator.Consensus;
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 
@@ -12,7 +13,7 @@ internal static class Proposing
     private const int Attempts = 20;
 
     /// <summary>The leader's own writes win every race against a follower's for as long as they keep coming.</summary>
-    private const int AttemptsUnderQuota = 1000;
+    private const int AttemptsOnSharedRow = 1000;
 
     public static Task<Applied> ProposeAsync(
         this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
@@ -36,7 +37,7 @@ internal static class Proposing
         await turn.WaitAsync(ct);
         try
         {
-            await RetryAsync(manager, decide, Math.Max(attempts, AttemptsUnderQuota), ct);
+            await RetryAsync(manager, decide, Math.Max(attempts, AttemptsOnSharedRow), ct);
         }
         finally
         {
@@ -54,10 +55,14 @@ internal static class Proposing
             ImmutableArray<Change> changes = [.. decide(state)];
             if (changes.IsEmpty)
                 return;
-            var applied = await manager.ProposeAsync(WriteAdmission.Admit(manager, state, changes).AsSpan(), ct);
+            changes = WriteAdmission.Admit(manager, state, changes);
+            var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
             if (applied.Accepted)
                 return;
             subject = applied.Refusal?.Subject ?? "";
+            // This row also orders the writes of sidecars and of services that gain host access.
+            if (changes.Any(change => change.Value is AccessSettings))
+                attempts = Math.Max(attempts, AttemptsOnSharedRow);
         }
         throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
     }

@@ -25,18 +25,18 @@ internal static class ServicePrivileges
     public static ImmutableArray<Change> Admit(
         ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
-        var (caller, admitted) = (manager.Caller, changes);
+        var admitted = changes;
         foreach (var change in changes)
             switch (change)
             {
                 case { Value: Service next }:
-                    admitted = AdmitWrite(caller, state, next, admitted);
+                    admitted = AdmitWrite(manager, state, next, admitted);
                     break;
                 case { Kind: ChangeKind.Delete, Table: Table.Services }:
-                    RequireControl(caller, state, state.Services[change.Key]);
+                    RequireControl(manager, state, state.Services[change.Key]);
                     break;
                 case { Value: ServiceHook hook, BasedOn: 0 }:
-                    RequireControl(caller, state, state.Service(hook.ServiceId)!);
+                    RequireControl(manager, state, state.Service(hook.ServiceId)!, withFinishedTasks: true);
                     break;
                 case { Value: SwarmNetwork network, BasedOn: 0 } when HostNeeds.Of(network.Spec) is { } need:
                     manager.Require(need.Permission, $"it is needed to create {need.Setting}");
@@ -51,7 +51,7 @@ internal static class ServicePrivileges
     {
         foreach (var next in changes.Select(change => change.Value).OfType<Service>())
             if (state.Service(next.Id) is not { } old || SpecDifferences.Between(state, old.Spec, next.Spec).Count > 0)
-                AdmitWrite(manager.Caller, state, next, []);
+                AdmitWrite(manager, state, next, []);
     }
 
     /// <summary>Called before exec, copy and port forwarding.</summary>
@@ -62,16 +62,16 @@ internal static class ServicePrivileges
             return;
         // The task may have ended, or may outlive its service.
         var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
+        RequireControl(manager, state, own);
         Require(manager.Caller, own.Spec, ServiceReach.NeedsOnNode(state, task), $"service {own.Spec.Name}");
-        RequireControl(manager.Caller, state, own);
         if (state.Service(task.ServiceId) is { } service)
-            RequireControl(manager.Caller, state, service);
+            RequireControl(manager, state, service);
     }
 
     private static ImmutableArray<Change> AdmitWrite(
-        Caller caller, StateSnapshot state, Service next, ImmutableArray<Change> changes)
+        ManagerContext manager, StateSnapshot state, Service next, ImmutableArray<Change> changes)
     {
-        var old = state.Service(next.Id);
+        var (caller, old) = (manager.Caller, state.Service(next.Id));
         List<Change> guards = [];
         if (ServiceOptions.ServiceAccount.Of(next.Spec) is { Length: > 0 } name)
         {
@@ -86,19 +86,22 @@ internal static class ServicePrivileges
         if (isChecked)
         {
             if (old is not null)
-                RequireControl(caller, state, old);
-            RequireControl(caller, state, next);
+                RequireControl(manager, state, old);
+            RequireControl(manager, state, next);
         }
 
         var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
+        // An idle job has only finished tasks to show that the restriction would keep it from running.
+        if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
+            RequireControl(manager, state, old, withFinishedTasks: true);
         if (state.Access is { } access)
         {
-            var gainsAccess = GainsAccess(state, old, next);
+            var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
             if (gainsAccess)
                 RequireTrustedSidecars(caller, state, next);
             // A transaction cannot require that a sidecar or its source is absent, so a shared row orders these writes.
-            if (gainsAccess || (lacked != HostRestrictions.None && !Dependencies.Of(next.Spec).IsEmpty))
+            if (gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)))
                 guards.Add(Change.Update(access));
         }
 
@@ -110,6 +113,10 @@ internal static class ServicePrivileges
             : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
     }
 
+    /// <summary>Concurrent writers already see the sources of a stored, restricted sidecar.</summary>
+    private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
+        old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
+
     private static ImmutableArray<Change> WithSpec(ImmutableArray<Change> changes, ServiceId id, ServiceSpec spec) =>
         ImmutableArray.CreateRange(changes, change => change.Value switch
         {
@@ -120,8 +127,10 @@ internal static class ServicePrivileges
         });
 
     /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sidecars.</summary>
-    private static void RequireControl(Caller caller, StateSnapshot state, Service service)
+    private static void RequireControl(
+        ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
+        var caller = manager.Caller;
         if (caller.Has(Unchecked))
             return;
         var group = ServiceReach.Closure(
@@ -133,14 +142,15 @@ internal static class ServicePrivileges
             foreach (var spec in ServiceReach.SpecsInUse(state, member))
             {
                 var owner = ReferenceEquals(spec, member.Spec) ? subject : $"an older revision of {subject}";
-                Require(caller, spec, HostNeeds.Of(spec, state), owner);
+                Require(caller, spec, HostNeeds.Of(spec, state, manager.TlsPort), owner);
                 if (state.AccountOf(spec) is { } account)
                     RoleBindings.RequireHeld(
                         caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
             }
 
-            foreach (var task in ServiceReach.LiveTasks(state, member))
-                Require(caller, member.Spec, ServiceReach.NeedsOnNode(state, task), subject);
+            foreach (var task in state.TasksOf(member.Id).Values)
+                if (withFinishedTasks || !task.Status.State.IsTerminal())
+                    Require(caller, member.Spec, ServiceReach.NeedsOnNode(state, task), subject);
         }
     }
 
@@ -152,13 +162,13 @@ internal static class ServicePrivileges
                 throw ApiException.Forbidden($"{caller.Lacks(need.Permission, space)}: {subject} has {need.Setting}");
     }
 
-    private static bool GainsAccess(StateSnapshot state, Service? old, Service next)
+    private static bool GainsAccess(StateSnapshot state, Service? old, Service next, int? apiPort)
     {
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
             from member in ServiceReach.Closure(service, one => ServiceReach.Sources(state, one))
-            from access in HostNeeds.Of(member.Spec, state).Select(need => need.Kind)
+            from access in HostNeeds.Of(member.Spec, state, apiPort).Select(need => need.Kind)
                 .Append(state.AccountOf(member.Spec)?.Id ?? "")
             where access.Length > 0
             select access;
@@ -168,7 +178,7 @@ internal static class ServicePrivileges
     private static void RequireTrustedSidecars(Caller caller, StateSnapshot state, Service service)
     {
         foreach (var sidecar in ServiceReach.Closure(service, one => ServiceReach.Sidecars(state, one)).Skip(1))
-            if (sidecar.Spec.Restrictions != HostRestrictions.None
+            if (ServiceReach.SpecsInUse(state, sidecar).Any(spec => spec.Restrictions != HostRestrictions.None)
                 && (ulong)state.RevisionsOf(sidecar.Id).Count(one => one.MadeBy == caller.Name) != sidecar.Revision)
                 throw ApiException.Conflict($"service {sidecar.Spec.Name} shares the network or volumes of "
                     + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "

@@ -45,10 +45,10 @@ internal sealed partial class ContainerCreator(
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
             joins = ContainerMapper.Join(body, task.Networks, await Networks.MakeAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
-        await EngineSecurity.RequirePlainVolumesAsync(client, task, ct);
+        await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
         var id = await CreateSharingAsync(task, body, sources, ct);
         // Again: another task may have created the volume while the image was pulled.
-        await EngineSecurity.RequirePlainVolumesAsync(client, task, ct);
+        await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
         await _joins.JoinAsync(id, joins, ct);

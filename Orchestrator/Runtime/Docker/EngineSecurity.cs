@@ -37,7 +37,8 @@ internal static class EngineSecurity
 
     /// <summary>An engine mounts an existing volume with the options that it was created with.</summary>
     /// <exception cref="RuntimeException">Rejected: such a volume would give a restricted task host access</exception>
-    public static async Task RequirePlainVolumesAsync(EngineClient client, RuntimeTask task, CancellationToken ct)
+    public static async Task RequirePlainVolumesAsync(
+        EngineClient client, RuntimeTask task, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
     {
         if (!task.Privileges.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             return;
@@ -47,6 +48,12 @@ internal static class EngineSecurity
                 throw new RuntimeException(RuntimeFailure.Rejected,
                     $"volume {mount.Source} on this node is a path, a device or a plugin's volume, and the service's "
                     + "author lacks the permission \"use host-mount\": use another volume name");
+        foreach (var (dependency, _, mounts) in sources.Where(source => source.Dependency.Volumes))
+            foreach (var mount in mounts.Where(one => one.Type == "volume"))
+                if (mount.Name is not { } name || !await IsPlainAsync(client, name, ct))
+                    throw new RuntimeException(RuntimeFailure.Rejected,
+                        $"volume {mount.Name} of {dependency.Service} is a path, a device or a plugin's volume, and "
+                        + "this service's author lacks the permission \"use host-mount\": remove --volumes-from");
     }
 
     /// <summary>Adds a notice to the task if the engine ignores its AppArmor or SELinux settings.</summary>

@@ -9,11 +9,6 @@ namespace Orchestrator.Runtime.Docker;
 /// <summary>Lists, verifies and removes the named volumes of an engine.</summary>
 internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 {
-    private const int AnonymousNameLength = 64;
-
-    /// <summary>Longer names are not listed; with <see cref="VolumeInventory.MaxVolumes"/> about 150 KB.</summary>
-    private const int MaxNameLength = 128;
-
     private const int MaxIdLength = 16;
 
     /// <summary>Deleting a large directory takes long.</summary>
@@ -25,7 +20,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         var listed = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
         return
         [
-            .. (listed.Volumes ?? []).Where(volume => IsNamed(volume.Name)).Select(Read)
+            .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(Read)
                 .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
                 .Take(VolumeInventory.MaxVolumes),
         ];
@@ -105,7 +100,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         {
             await foreach (var message in JsonSerializer.DeserializeAsyncEnumerable(
                 stream, EngineJson.Default.Message, topLevelValues: true, ct))
-                if (IsNamed(message?.Actor?.ID))
+                if (VolumeInventory.CanList(message?.Actor?.ID))
                     changed();
         }
         catch (Exception e) when (e is IOException or JsonException)
@@ -126,9 +121,6 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             return null;
         }
     }
-
-    private static bool IsNamed(string? name) => name is { Length: > 0 and <= MaxNameLength }
-        && !(name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower));
 
     private static EngineVolume Read(Engine.VolumeResponse volume)
     {

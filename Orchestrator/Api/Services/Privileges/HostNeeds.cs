@@ -45,7 +45,8 @@ internal static class HostNeeds
     private static readonly uint[] DaemonPorts =
         [2375, Defaults.ApiPort, Defaults.ClusterPort, Defaults.PagePort, 9323, 9324];
 
-    public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state) =>
+    /// <param name="apiPort">of this manager's TLS listener, if it has one</param>
+    public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
     [
         .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostNeed>(),
         .. OfProcess(spec.Template.Container),
@@ -54,7 +55,7 @@ internal static class HostNeeds
         .. spec.Template.Networks.Select(attachment => OfAttachment(attachment, state)).OfType<HostNeed>(),
         .. OfLogs(spec.Template.LogDriver),
         .. OfReservations(spec.Template.Resources?.Reservations, state),
-        .. (spec.Endpoint?.Ports ?? []).Select(port => OfPort(port, state)).OfType<HostNeed>(),
+        .. OfPorts(spec.Endpoint?.Ports ?? [], state, apiPort),
     ];
 
     /// <summary>Other drivers attach to the host's interfaces, and their options configure them.</summary>
@@ -132,19 +133,35 @@ internal static class HostNeeds
             yield return new(Namespace, $"the log option {option}");
     }
 
-    private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state) =>
-        from wanted in reserved?.Generic ?? []
-        where wanted.Count != 0 && state.Nodes.Values.Any(node => node.Description.Resources.Generic.Any(
-            offered => offered.Kind == wanted.Kind && DevicePath.Is(offered.Unit)))
-        select new HostNeed(Device, $"the devices of the generic resource {wanted.Kind}");
+    /// <summary>A node that joins later may offer an unknown kind as devices.</summary>
+    private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state)
+    {
+        foreach (var wanted in (reserved?.Generic ?? []).Where(one => one.Count != 0))
+        {
+            var offers = state.Nodes.Values.SelectMany(node => node.Description.Resources.Generic)
+                .Where(offered => offered.Kind == wanted.Kind).ToList();
+            if (offers.Count == 0)
+                yield return new(Device, $"the generic resource {wanted.Kind}, which no node offers yet");
+            else if (offers.Exists(offered => DevicePath.Is(offered.Unit)))
+                yield return new(Device, $"the devices of the generic resource {wanted.Kind}");
+        }
+    }
 
-    private static HostNeed? OfPort(PortConfig port, StateSnapshot state)
+    private static IEnumerable<HostNeed> OfPorts(ImmutableArray<PortConfig> ports, StateSnapshot state, int? apiPort)
+    {
+        if (ports.All(port => port.Published == 0))
+            return [];
+        uint[] reserved = [.. ClusterPorts(state), (uint)(apiPort ?? 0)];
+        return ports.Select(port => OfPort(port, reserved)).OfType<HostNeed>();
+    }
+
+    private static HostNeed? OfPort(PortConfig port, uint[] reserved)
     {
         var (first, last) = (port.Published, Math.Max(port.Published, port.PublishedEnd));
         if (first == 0)
             return null;
         var isWeb = first == last && first is Http or Https;
-        return (first <= LastSystemPort && !isWeb) || ClusterPorts(state).Any(own => own >= first && own <= last)
+        return (first <= LastSystemPort && !isWeb) || reserved.Any(own => own >= first && own <= last)
             ? new("host-port", first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
             : null;
     }
