@@ -163,7 +163,7 @@ public sealed class NamespaceSchedulingTests
     [TestCase("blue", 129, false)]
     [TestCase("a-name-that-is-too-long-for-a-namespace", 1, false)]
     public void The_prefix_does_not_count_towards_the_length_of_a_listed_volume(string space, int length, bool isListed) =>
-        Assert.That(EngineVolumes.IsNamed(EngineNames.Of(space, new string('x', length))), Is.EqualTo(isListed));
+        Assert.That(VolumeInventory.CanList(EngineNames.Of(space, new string('x', length))), Is.EqualTo(isListed));
 
     [TestCase("blue", "tier", HostRestrictions.None, true)]
     [TestCase("", "swarmnet.service-account", HostRestrictions.None, true)]

@@ -16,7 +16,7 @@ namespace Orchestrator.Tests.Api.Oidc;
 
 /// <summary>The API against a scripted issuer. <c>OidcLoginTests</c> uses a real one.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class OidcTokenTests
+internal sealed class OidcTokenTests : IDisposable
 {
     private const string Providers = "/swarmnet/v1/identity-providers";
     private const string WhoAmI = "/swarmnet/v1/whoami";
@@ -27,7 +27,7 @@ internal sealed class OidcTokenTests
     private ECDsaSecurityKey _key = NewKey("first");
     private LoopbackServer _issuer = null!;
     private ApiHost _host = null!;
-    private UserHome _home = null!;
+    private readonly UserHome _home = new();
 
     private string Issuer => $"https://{_issuer.Authority}";
 
@@ -38,7 +38,6 @@ internal sealed class OidcTokenTests
             ? KeySet()
             : $$"""{"issuer":"{{Issuer}}","jwks_uri":"{{Issuer}}/keys","token_endpoint":"{{Issuer}}/token","authorization_endpoint":"javascript:1"}"""));
         _host = await ApiHost.StartManagerAsync();
-        _home = new UserHome();
         _home.Variables["SWARMNET_HOST"] = $"tcp://{new Uri(_host.Address).Authority}";
         await _host.CreateNamespaceAsync("blue");
         await _home.SucceedAsync(
@@ -51,10 +50,11 @@ internal sealed class OidcTokenTests
     [TearDown]
     public async Task StopAsync()
     {
-        _home.Dispose();
         await _host.DisposeAsync();
         await _issuer.DisposeAsync();
     }
+
+    public void Dispose() => _home.Dispose();
 
     [TestCase("{}", 200, """sso:ann","Namespace":"blue","Roles":["deployer:blue"]""")]
     [TestCase("""{"groups":"cn=dev,o=acme","aud":["other","cluster"]}""", 200, "deployer:blue")]

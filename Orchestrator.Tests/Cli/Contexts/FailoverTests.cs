@@ -91,7 +91,11 @@ internal sealed class FailoverTests
         using var home = HomeFor(manager.Authority);
         home.Variables.Remove("SWARMNET_TOKEN");
         home.Variables["SWARMNET_TOKEN_FILE"] = home.Write("token", "\uFEFFold\r\n");
-        manager.Respond = http => SucceedAsync(http).ContinueWith(_ => home.Write("token", "new"), TaskScheduler.Default);
+        manager.Respond = http =>
+        {
+            home.Write("token", "new");
+            return SucceedAsync(http);
+        };
         await home.SucceedAsync("role", "rm", "a", "b");
         Assert.That(string.Join(' ', manager.Requests.Select(request => request.Split(' ')[^1])), Is.EqualTo("old new"));
     }
