@@ -111,6 +111,10 @@ install_all() {
     fi
     systemctl restart "$unit_name" || fail "the service did not start; see: journalctl -u $unit_name -n 50"
     echo "swarmnet is running; see: systemctl status swarmnet"
+    state=$(timeout 10 "$bin_dir/swarmnet" --host unix:///run/swarmnet/swarmnet.sock info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null) || state=
+    if [ "$state" = locked ]; then
+        echo "this manager is locked; unlock it before you upgrade the next one: swarmnet unlock"
+    fi
 }
 
 uninstall_all() {

@@ -1,11 +1,14 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Api;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Doctor;
+using Orchestrator.Managers;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
+using Orchestrator.Tests.Security;
 
 namespace Orchestrator.Tests.Api;
 
@@ -33,12 +36,30 @@ public sealed class ClusterKeysEndpointTests
         Assert.That(swarm.Body, Does.Not.Contain("PRIVATE"));
         Assert.That((string?)(await _host.GetAsync("/nodes")).Json[0]!["Description"]!["TLSInfo"]!["CertIssuerPublicKey"],
             Is.Not.EqualTo((string?)swarm.Json["TLSInfo"]!["CertIssuerPublicKey"]));
-        Assert.That(CaDiagnosis.Of(_host.State).Single().What, Does.Contain("waiting for manager1"));
+        Assert.That(CaDiagnosis.Of(_host.State, TimeProvider.System.GetUtcNow()).Single().What, Does.Contain("waiting for manager1"));
 
         Assert.That((await UpdateAsync(Rotate)).Status, Is.EqualTo(200), "the same counter requests nothing");
         var second = await UpdateAsync("""{"CAConfig":{"ForceRotate":2}}""");
         Assert.That((second.Status, second.Message), Is.EqualTo(
             (409, "a CA rotation is already in progress, and is waiting for manager1 (node manager1id)")));
+    }
+
+    [TestCase(91, null, false)]
+    [TestCase(89, Severity.Warn, false)]
+    [TestCase(31, Severity.Warn, false)]
+    [TestCase(29, Severity.Warn, true)]
+    [TestCase(-1, Severity.Error, false)]
+    public async Task An_expiring_CA_is_reported_and_then_rotated(int daysLeft, Severity? severity, bool rotates)
+    {
+        await AsRotatableAsync();
+        var now = CaRotations.ExpiryOf(_host.State.Cluster!)!.Value.AddDays(-daysLeft);
+        Assert.That(CaDiagnosis.Of(_host.State, now).SingleOrDefault()?.Severity, Is.EqualTo(severity));
+
+        var loop = new CaExpiryLoop(_host.Store, _host.Proposer, new StoppedClock(now), IdSource.Secure, NullLogger.Instance);
+        await loop.CheckAsync(CancellationToken.None);
+        await loop.CheckAsync(CancellationToken.None);
+        Assert.That(_host.State.Cluster!.Rotation is not null, Is.EqualTo(rotates));
+        Assert.That(_host.State.Cluster.Successions, Has.Length.EqualTo(rotates ? 1 : 0));
     }
 
     [Test]

@@ -99,6 +99,47 @@ internal sealed class ClusterKeysTests
 
     [Test]
     [Category("Long")]
+    public async Task A_locked_manager_stops_its_exclusive_tasks()
+    {
+        await using var hosts = await ClusterAsync(managers: 1, workers: 0);
+        var host = hosts[0];
+        var key = (await host.SwarmnetAsync("update", "--autolock=true")).Succeeded().Trim();
+        Assert.That((await host.SwarmnetAsync("update", "--autolock=true")).Succeeded().Trim(), Is.EqualTo(key), "a retry");
+        (await host.SwarmnetAsync("service", "create", "--name", "web", "sleep", "6000")).Succeeded();
+        var others = host.TaskProcesses();
+        (await host.SwarmnetAsync("service", "create", "--name", "db", "--exclusive", "sleep", "6000")).Succeeded();
+        await host.Kill9Async();
+        await host.StartAgainAsync();
+
+        await Eventually.True("the end of the exclusive task", () => host.TaskProcesses().SequenceEqual(others));
+        Assert.That(await StateAsync(host), Is.EqualTo("locked"));
+        (await UnlockAsync(host, key)).Succeeded();
+        await Eventually.True("a replacement", () => host.TaskProcesses().Except(others).Any());
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task A_manager_that_restarts_during_a_rotation_forms_a_quorum_with_one_that_missed_it()
+    {
+        await using var hosts = await ClusterAsync(managers: 3, workers: 0);
+        var (lost, ahead, behind) = (hosts[0], hosts[1], hosts[2]);
+        var certificate = Path.Combine(ahead.DataDirectory, "certificates", "node.crt");
+        var (before, old) = (await lost.Api.ReadAsync("/swarm"), await File.ReadAllBytesAsync(certificate));
+        await behind.Kill9Async();
+        await Eventually.Get("a node that is down", async () => (await lost.Api.GetAsync("/nodes")).Body,
+            body => body.Contains("\"down\"", StringComparison.Ordinal));
+        Assert.That((await lost.SwarmnetAsync("ca", "--rotate", "--detach")).Errors, Does.Contain("Skipped while down: host2"));
+        await Eventually.True("a certificate from the new CA", () => Read(certificate) is [_, ..] seen && !seen.SequenceEqual(old));
+        await Task.WhenAll(ahead.Kill9Async(), lost.Kill9Async());
+
+        await ahead.StartAgainAsync();
+        await behind.StartAgainAsync();
+        var root = await WaitRotatedAsync(ahead, before);
+        await Eventually.True("the new CA", () => TrustedBy(behind) == root);
+    }
+
+    [Test]
+    [Category("Long")]
     public async Task A_manager_that_missed_both_rotations_unlocks_with_the_old_key_and_catches_up()
     {
         Clients.Require(Client.Docker);
@@ -158,8 +199,9 @@ internal sealed class ClusterKeysTests
             await WaitRotatedAsync(manager, before);
             await manager.Kill9Async();
             hosts.Add(manager = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "restored" }));
-            (await manager.SwarmnetAsync(
-                "restore", "--passphrase-file", passphrase, "--listen-addr", address, "--advertise-addr", address, backup)).Succeeded();
+            var restored = await manager.SwarmnetAsync(
+                "restore", "--passphrase-file", passphrase, "--listen-addr", address, "--advertise-addr", address, backup);
+            Assert.That(restored.Succeeded().Trim(), Is.EqualTo(key));
         }
         else
             (await manager.SwarmnetAsync("init", "--force-new-cluster")).Succeeded();
@@ -258,7 +300,7 @@ internal sealed class ClusterKeysTests
         {
             return File.ReadAllBytes(path);
         }
-        catch (FileNotFoundException)
+        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             return [];
         }

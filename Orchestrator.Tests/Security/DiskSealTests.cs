@@ -71,6 +71,7 @@ public sealed class DiskSealTests
         Assert.That(restarted.IsLocked, Is.EqualTo(key.Length > 0));
         Assert.That(key.Length == 0 || restarted.TryUnlock(UnlockKeys.Parse(key)!));
         Assert.That(Files.Select(restarted.ReadText), Has.All.EqualTo(Canary));
+        Assert.That(Readable(), Has.Length.EqualTo(key.Length == 0 ? 2 : 0), "unlocking completes the conversion");
         restarted.Follow(() => after);
         Assert.That(Readable(), Has.Length.EqualTo(after.Length == 0 ? 2 : 0));
     }

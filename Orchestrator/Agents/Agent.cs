@@ -76,7 +76,7 @@ public sealed partial class Agent : IDisposable
             _guests.Look();
         };
         var lease = new ManagerLease(
-            Path.Combine(context.Options.DataDirectory, "lease"), context.Uptime,
+            Path.Combine(context.Options.DataDirectory, ManagerLease.FileName), context.Uptime,
             context.Loggers.CreateLogger<ManagerLease>());
         _fence = new Fence(context, runners, lease) { Asks = () => _sessions!.Wake() };
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
@@ -110,7 +110,8 @@ public sealed partial class Agent : IDisposable
     {
         var state = _file.Load();
         _roster.Learn(state.Session);
-        await Task.WhenAll(_worker.RestoreAsync(state.Tasks, ct), _monitor.AskAsync(FirstAnswer, ct));
+        var tasks = new ExclusiveTaskFiles(_context.Options.DataDirectory, _log).MarkFenced(state.Tasks);
+        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.AskAsync(FirstAnswer, ct));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Task[] parts =
         [

@@ -69,6 +69,12 @@ public sealed record AgentOptions
     /// <summary>Encrypts the agent's state file while autolock is on.</summary>
     public DiskSeal Seal { get; init; } = DiskSeal.None;
 
+    /// <summary>
+    /// Whether the node may follow a CA rotation to these roots yet. A manager waits until its snapshot has them:
+    /// otherwise it could not explain its own certificates to another manager after a restart without a quorum.
+    /// </summary>
+    public Func<ImmutableArray<string>, bool> MayTrust { get; init; } = static _ => true;
+
     /// <summary>Stores a renewed identity; called before it is used.</summary>
     public Action<NodeIdentity> SaveIdentity { get; init; } = static _ => { };
 

@@ -56,8 +56,10 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     /// <summary>Until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
+        var files = new ExclusiveTaskFiles(agent.Options.DataDirectory, _log);
         while (true)
         {
+            files.Save(runners.All().Select(runner => runner.View.Task));
             var running = runners.All().Where(runner => IsExclusive(runner.View.Task)).ToArray();
             if (lease.Need(running.Length > 0 || !_held.IsEmpty))
                 Asks();

@@ -11,6 +11,8 @@ namespace Orchestrator.Agents;
 /// <param name="path">of that file</param>
 internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, ILogger log)
 {
+    public const string FileName = "lease";
+
     /// <summary>Three of them may stay unanswered.</summary>
     private static readonly TimeSpan Pause = Exclusiveness.Lease / 4;
 

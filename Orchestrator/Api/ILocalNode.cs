@@ -140,4 +140,7 @@ public sealed record RestoreCommand
 /// <param name="NodeId">this host's, a new one</param>
 /// <param name="TakenAt">when the backup was made</param>
 /// <param name="FormerManagers">nodes that were managers and are workers now</param>
-public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int Services, int FormerManagers);
+public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int Services, int FormerManagers)
+{
+    public bool AutoLock { get; init; }
+}

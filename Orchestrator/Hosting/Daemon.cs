@@ -71,6 +71,8 @@ internal sealed partial class Daemon(HostContext context)
         await using var loops = new LoopGroup(context, _logger);
         loops.Start("removal", node.LeaveWhenRemovedAsync);
         loops.Start("role", node.KeepRoleAsync);
+        if (node.Status.IsLocked)
+            loops.StartOnce("fence", node.FenceWhileLockedAsync);
         loops.Start("standalone containers", token => StandaloneSync.RunAsync(node.Api, token));
         if (node is { Status.NodeId: not null, EngineSocket: not null })
             loops.StartOnce("socket mounts", token => RuntimeFactory.RenewSocketMountsAsync(context, token));

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents;
 using Orchestrator.Api;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Doctor;
@@ -27,6 +28,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     /// <summary>Between two tries to stop the tasks of a node that was removed.</summary>
     private static readonly TimeSpan RemovalPause = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan FencePause = TimeSpan.FromMilliseconds(500);
 
     private readonly HostContext _context;
     private readonly ApiContext _api;
@@ -332,6 +335,25 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     /// <summary>Until cancelled: is a manager while the managers want it to be one.</summary>
     public Task KeepRoleAsync(CancellationToken ct) => _roles.RunAsync(TryKeepRoleAsync, ct);
+
+    /// <summary>Stops the exclusive tasks when their lease expires, unless this manager is unlocked before.</summary>
+    public async Task FenceWhileLockedAsync(CancellationToken ct)
+    {
+        var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);
+        while (_locked is not null && fence.HasTasks && !(fence.IsDue && await TryFenceAsync(fence, ct)))
+            await Task.Delay(FencePause, _context.Time, ct);
+    }
+
+    private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        if (_locked is not { } state)
+            return true;
+        using var network = RunningNode.NetworkOf(state, _context);
+        await using var runtime = RuntimeFactory.Create(
+            state.Runtime, new ClusterId(state.ClusterId), _context, network);
+        return await fence.TryStopAsync(runtime, ct);
+    }
 
     /// <summary>Until cancelled: leaves a cluster whose managers took this node out.</summary>
     public async Task LeaveWhenRemovedAsync(CancellationToken ct)

@@ -90,7 +90,10 @@ internal sealed class ClusterRestore
 
     public RestoredCluster Outcome() => new(
         Identity.NodeId, _image.TakenAt, _state.Services.Count,
-        SoleManager.FormerManagers(_state, Identity.NodeId).Count());
+        SoleManager.FormerManagers(_state, Identity.NodeId).Count())
+    {
+        AutoLock = UnlockKey.Length > 0,
+    };
 
     private static NodeIdentity IdentityFor(Cluster cluster, HostContext context)
     {

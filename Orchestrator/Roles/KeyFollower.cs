@@ -7,12 +7,16 @@ using Orchestrator.Store;
 namespace Orchestrator.Roles;
 
 /// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
+/// <remarks>Create it before the log's loop runs, while the store holds only the snapshot.</remarks>
 internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskSeal seal, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
 
-    /// <summary>The CA whose predecessors are gone from this manager's log.</summary>
-    private string? _ca;
+    /// <summary>The trusted CAs in this manager's snapshot.</summary>
+    private volatile string[] _roots = store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
+
+    /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
+    public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_roots);
 
     /// <summary>Until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -26,7 +30,6 @@ internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskS
     {
         if (store.Current.Cluster is not { } cluster)
             return true;
-        _ca ??= cluster.CaCertificate;
         try
         {
             if (!seal.IsAt(cluster.UnlockKey))
@@ -38,17 +41,16 @@ internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskS
             }
             if (seal.NeedsNewLogKey)
             {
-                // The first call may only complete a rotation to a key from before autolock.
-                await node.RotateKeyAsync(ct);
-                await node.RotateKeyAsync(ct);
+                await ReplaceLogKeyAsync(ct);
                 seal.LogKeyReplaced();
                 LogSealed(logger);
             }
-            if (_ca != cluster.CaCertificate)
+            if (CaRotations.RootsOf(cluster) is var roots && !HasStored(roots))
             {
-                // Deletes the old CA key. The new snapshots also let this manager serve catch-ups without a quorum.
-                await node.RotateKeyAsync(ct);
-                _ca = cluster.CaCertificate;
+                // The new snapshots let this manager serve catch-ups without a quorum, and drop a replaced CA key.
+                if (!cluster.Successions.IsEmpty)
+                    await ReplaceLogKeyAsync(ct);
+                _roots = [.. roots];
             }
             return true;
         }
@@ -61,6 +63,13 @@ internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskS
             LogFailed(logger, e.Message);
             return false;
         }
+    }
+
+    private async Task ReplaceLogKeyAsync(CancellationToken ct)
+    {
+        // The first call may only complete a replacement that began earlier.
+        await node.RotateKeyAsync(ct);
+        await node.RotateKeyAsync(ct);
     }
 
     [LoggerMessage(LogLevel.Information, "this manager has applied the cluster's unlock key; autolock is {State}")]

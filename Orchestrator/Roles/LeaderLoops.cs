@@ -72,6 +72,8 @@ internal sealed class LeaderLoops
         loops.Start("level", Levels().RunAsync);
         loops.Start("ca", new CaRotationLoop(
             _store, _proposer, _context.Time, _context.Logging.CreateLogger<CaRotationLoop>()).RunAsync);
+        loops.Start("ca expiry", new CaExpiryLoop(
+            _store, _proposer, _context.Time, _context.Ids, _context.Logging.CreateLogger<CaExpiryLoop>()).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);

@@ -55,6 +55,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
                 Transport = _transport, Ids = context.Ids, IfNew = options.IfNew, Format = Transaction.CurrentFormat,
                 Seal = context.Seal,
             });
+        Keys = new KeyFollower(store, Node, context.Seal, context.Logging.CreateLogger<KeyFollower>());
         Proposer = new LevelGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.CreateLogger<GroupAdmission>());
@@ -70,6 +71,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     public StateStore Store { get; }
 
     public RaftNode Node { get; }
+
+    public KeyFollower Keys { get; }
 
     /// <summary>For everybody but the leader's own work.</summary>
     public IProposer Proposer { get; }
@@ -118,8 +121,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("leadership", ct => role.LeadAsync(streams, ct));
         role._leading.Start("entry", role.KeepEnteredAsync);
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.CreateLogger<KeyRotation>()).RunAsync);
-        role._leading.Start("cluster keys", new KeyFollower(
-            store, role.Node, context.Seal, context.Logging.CreateLogger<KeyFollower>()).RunAsync);
+        role._leading.Start("cluster keys", role.Keys.RunAsync);
         return role;
     }
 

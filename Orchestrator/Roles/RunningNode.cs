@@ -75,6 +75,7 @@ internal sealed class RunningNode : IAsyncDisposable
         var network = NetworkOf(node.State, context);
         var runtime = RuntimeFactory.Create(
             node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
+        RunningNode? membership = null;
         var options = new AgentOptions
         {
             DataDirectory = DataPaths.Create(new DataPaths(context.Options.DataDirectory).Agent),
@@ -92,6 +93,7 @@ internal sealed class RunningNode : IAsyncDisposable
             GuestSocket = Path.Combine(new DataPaths(context.Options.DataDirectory).Networks, HelperOptions.GuestFile),
             NodeRemoved = events.Removed,
             Seal = context.Seal,
+            MayTrust = roots => membership?.Manager?.Role.Keys.HasStored(roots) ?? true,
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
         };
@@ -102,7 +104,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Audit = context.Audit,
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });
-        var membership = new RunningNode(node, context, network, runtime, agent);
+        membership = new RunningNode(node, context, network, runtime, agent);
         membership._loops.Start("networks", network.RunAsync);
         membership._loops.Start("agent", agent.RunAsync);
         return membership;

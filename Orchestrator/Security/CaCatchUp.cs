@@ -6,7 +6,8 @@ namespace Orchestrator.Security;
 /// <summary>
 /// Brings back a node that missed a CA rotation. Neither side can verify the other's TLS certificate, so only public
 /// data is exchanged: the node verifies the new CA by its predecessor's signature, and the manager signs the public
-/// key that the node had before. The old CA key is of no use here: it cannot create the recorded certificate.
+/// key that the node had before. It does so only for the certificate of the node's latest session. That excludes a
+/// certificate forged with the old CA key after the rotation, but not one that opened a session before its end.
 /// </summary>
 internal static class CaCatchUp
 {

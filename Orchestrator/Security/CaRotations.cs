@@ -17,6 +17,9 @@ internal static class CaRotations
     public const string NoJoins = "the cluster's CA is being rotated, and no host can join until that is complete: "
         + "then get the new token with `swarmnet join-token`";
 
+    /// <summary>No certificate outlives its CA, so the leader replaces the CA this long before it expires.</summary>
+    public static readonly TimeSpan RenewalPeriod = TimeSpan.FromDays(30);
+
     private static readonly TimeSpan SpreadPerNode = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ShortestCaLife = TimeSpan.FromDays(365);
 
@@ -35,6 +38,25 @@ internal static class CaRotations
             Successions = [.. cluster.Successions.TakeLast(KeptSuccessions - 1), current.Endorse(next.CertificatePem)],
             TagKey = TagSignature.LastingKey(cluster),
         };
+    }
+
+    /// <summary>When the cluster's CA expires; null if it has none yet.</summary>
+    public static DateTimeOffset? ExpiryOf(Cluster cluster)
+    {
+        if (cluster.CaCertificate.Length == 0)
+            return null;
+        using var certificate = CertificateAuthority.ReadCertificate(cluster.CaCertificate);
+        return Validity.Of(certificate).NotAfter;
+    }
+
+    /// <summary>Begins a rotation to a generated CA; null unless the present one is about to expire.</summary>
+    public static Cluster? BeginIfExpiring(Cluster cluster, DateTimeOffset now, IdSource ids)
+    {
+        // A time after the expiry is more likely a wrong clock, which would create a CA that is not valid yet.
+        if (cluster.Rotation is not null || ExpiryOf(cluster) is not { } end || now < end - RenewalPeriod || now > end)
+            return null;
+        using var next = CertificateAuthority.Create(now);
+        return Begin(cluster, next, ids);
     }
 
     /// <summary>The cluster in the next phase; null without a rotation, or while a node is pending. Pure.</summary>

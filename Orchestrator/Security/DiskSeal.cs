@@ -64,6 +64,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
         }
     }
 
+    /// <summary>Also encrypts the files that an interrupted enabling left readable.</summary>
     /// <returns>false if the key is wrong</returns>
     /// <exception cref="InvalidDataException">the key file is damaged</exception>
     public bool TryUnlock(byte[] unlockKey)
@@ -73,6 +74,14 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
             if (SealedBytes.Open(unlockKey, ReadKeyFile().Key) is not { } diskKey)
                 return false;
             (_diskKey, _unlockKey, _isConverted) = (diskKey, UnlockKeys.Format(unlockKey), false);
+            try
+            {
+                Convert();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // IsAt stays false, so the next Follow repeats the conversion and reports the error.
+            }
             return true;
         }
     }

@@ -101,6 +101,8 @@ internal sealed partial class TrustKeeper(
     private bool TryFollow()
     {
         var (identity, wanted) = (agent.Identity.Current, _wanted);
+        if (wanted is not null && !IsMet(wanted) && !agent.Options.MayTrust(wanted.Roots))
+            return false;
         try
         {
             if (wanted is not null && !HasRoots(identity, wanted))

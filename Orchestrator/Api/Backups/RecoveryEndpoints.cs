@@ -35,7 +35,8 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var ofCluster = context.Manager?.Store.Current is { } state
             ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
                 .Concat(VolumeDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
-                .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId)).Concat(CaDiagnosis.Of(state))
+                .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
+                .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))
             : [];
         IReadOnlyList<FindingDto> findings = [.. Diagnosis.Of(facts).Concat(ofCluster).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
@@ -77,6 +78,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
             TakenAt = restored.TakenAt,
             Services = restored.Services,
             FormerManagers = restored.FormerManagers,
+            AutoLock = restored.AutoLock,
         };
         await Respond.JsonAsync(http, dto, WireJson.Default.RestoreResponseDto);
     }

@@ -36,4 +36,7 @@ public sealed record RestoreResponseDto
     /// <summary>Nodes that were managers and are workers now.</summary>
     [JsonIgnore(Condition = Never)]
     public int FormerManagers { get; set; }
+
+    /// <summary>Autolock is on, with the unlock key from the time of the backup.</summary>
+    public bool AutoLock { get; set; }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Swarm;
 
 namespace Orchestrator.Cli.Commands.Backups;
 
@@ -34,7 +35,13 @@ internal static class ClusterRestoreCommand
             AdvertiseAddr = run.Text("--advertise-addr"),
         };
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
-        Write(run.Error, await api.RestoreBackupAsync(request, backup, ct));
+        var done = await api.RestoreBackupAsync(request, backup, ct);
+        Write(run.Error, done);
+        if (done.AutoLock)
+        {
+            run.Error.WriteLine("Autolock is on, with the key from the time of the backup (swarmnet unlock-key).");
+            await UnlockKeyCommand.PrintAsync(run, ct);
+        }
         return ExitCode.Ok;
     }
 

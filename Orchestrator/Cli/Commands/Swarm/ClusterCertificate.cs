@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Swarm;
@@ -35,10 +36,15 @@ internal static class ClusterCertificate
         if (run.IsOn("--rotate"))
         {
             await StartAsync(run, swarm, ct);
+            var down = await DownNodesAsync(run, ct);
             if (run.IsOn("--detach"))
+            {
+                ReportSkipped(run, down);
                 return ExitCode.Ok;
+            }
             swarm = await WaitAsync(run, ct);
             Report(run, "The CA was rotated, and the join tokens have changed. Take a new backup.");
+            ReportSkipped(run, [.. down.Union(await DownNodesAsync(run, ct))]);
         }
         else if (swarm.RootRotationInProgress)
             Report(run, ProgressOf(swarm));
@@ -81,6 +87,32 @@ internal static class ClusterCertificate
         throw new CliException(
             ExitCode.NotConverged, $"the CA rotation is not complete after {WaitLimit.TotalMinutes:0} minutes", shown,
             "It continues in the background. \"swarmnet doctor\" names the nodes that it is waiting for.");
+    }
+
+    private static async Task<string[]> DownNodesAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return
+            [
+                .. (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
+                    .Select(node => $"{node.Description.Hostname} (node {node.Id})"),
+            ];
+        }
+        catch (CliException e)
+        {
+            run.Error.WriteLine($"Cannot list the nodes that the rotation skips because they are down: {e.Message}");
+            return [];
+        }
+    }
+
+    private static void ReportSkipped(Invocation run, string[] nodes)
+    {
+        if (nodes.Length == 0)
+            return;
+        run.Error.WriteLine($"Skipped while down: {string.Join(", ", nodes.Order(StringComparer.Ordinal))}");
+        run.Error.WriteLine("These nodes get a new certificate when they return. If the old CA key may have been "
+            + "stolen, remove them with \"swarmnet node rm --force\" and join them again.");
     }
 
     private static string ProgressOf(SwarmDto swarm) => swarm.RootRotationPendingNodes is { Count: > 0 } nodes

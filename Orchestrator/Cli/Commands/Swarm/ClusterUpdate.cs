@@ -11,13 +11,12 @@ internal static class ClusterUpdate
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var swarm = await run.Api.GetSwarmAsync(ct);
-        var hadAutolock = swarm.Spec.EncryptionConfig?.AutoLockManagers == true;
         if (!ClusterSettings.Apply(run, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
         await run.Api.UpdateSwarmAsync(swarm, ct);
         run.Error.WriteLine(
             "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");
-        if (!hadAutolock && swarm.Spec.EncryptionConfig?.AutoLockManagers == true)
+        if (run.IsOn("--autolock"))
             await UnlockKeyCommand.PrintAsync(run, ct);
         return ExitCode.Ok;
     }
