@@ -50,7 +50,7 @@ public sealed class ServiceAccountTests
     {
         await _host.CreateNamespaceAsync("blue");
         await CreateAccountAsync("viewer");
-        var blue = await _host.CreateUserAsync("bea", "deployer:blue");
+        var blue = await _host.CreateUserAsync("qa1", "deployer:blue");
         Assert.That((await blue.GetAsync(Accounts)).Body.Trim(), Is.EqualTo("[]"));
         Expect(404, await blue.SendAsync("DELETE", $"{Accounts}/bot"));
         Expect(403, await blue.PostAsync(Accounts, """{"Name":"bot","Roles":["viewer:default"]}"""));
@@ -61,7 +61,7 @@ public sealed class ServiceAccountTests
     [Test]
     public async Task Nobody_grants_borrows_or_removes_more_than_they_hold()
     {
-        var deployer = await _host.CreateUserAsync("dana", "deployer");
+        var deployer = await _host.CreateUserAsync("dev2", "deployer");
         Expect(403, await deployer.PostAsync(Accounts, """{"Name":"root","Roles":["admin"]}"""));
         var task = await RunWithAccountAsync("operator");
         Assert.That(Expect(403, await deployer.CreateAsync(Spec("own", service: Label("service-account", "bot")))).Message,
@@ -75,7 +75,7 @@ public sealed class ServiceAccountTests
     [Test]
     public async Task A_deployer_may_create_a_sidecar_before_its_own_service_with_an_account()
     {
-        var deployer = await _host.CreateUserAsync("dana", "deployer");
+        var deployer = await _host.CreateUserAsync("dev2", "deployer");
         await CreateAccountAsync("viewer");
         Expect(201, await deployer.CreateAsync(Spec("side", service: Label("volumes-from", "app"))));
         Expect(409, await _host.PostAsync("/services/create", Spec("app", service: Label("service-account", "bot"))));

@@ -79,7 +79,7 @@ public sealed class ServiceHookTests
     {
         var own = await ServiceAsync();
         await host.CreateNamespaceAsync("blue");
-        var user = await host.CreateUserAsync("bea", "deployer:blue");
+        var user = await host.CreateUserAsync("qa1", "deployer:blue");
         TestUsers.Expect(201, await user.PostAsync("/services/create",
             $$$"""{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"{{{registry.Host}}}/app:1"} } }"""));
         var hook = TestUsers.Expect(201, await user.PostAsync("/service-hooks/create?service=web", ""));

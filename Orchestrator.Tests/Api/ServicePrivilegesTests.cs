@@ -70,7 +70,7 @@ public sealed class ServicePrivilegesTests
     public async Task SetUp()
     {
         _host = await ApiHost.StartManagerAsync();
-        _deployer = await _host.CreateUserAsync("dana", "deployer");
+        _deployer = await _host.CreateUserAsync("dev2", "deployer");
     }
 
     [TearDown]
@@ -184,7 +184,7 @@ public sealed class ServicePrivilegesTests
         Expect(201, await _deployer.CreateAsync(Spec("side", service: Label("volumes-from", "agent"))));
         var side = Service("side");
         Expect(200, await _deployer.SendAsync("DELETE", "/services/side"));
-        var manager = _host.Context.Manager! with { Caller = new Caller("dana", BuiltInRoles.Find("deployer")!) };
+        var manager = _host.Context.Manager! with { Caller = new Caller("dev2", BuiltInRoles.Find("deployer")!) };
         _host.Proposer.Meanwhile = () => Transaction.Of(
             ServicePrivileges.Admit(manager, _host.State, UserWrites.Create(_host.State, new ServiceId("again"), side.Spec, side.Meta.CreatedAt)).AsSpan());
         Expect(409, await _host.PostAsync("/services/create", Spec("agent", Bind)));

@@ -26,9 +26,9 @@ internal sealed class RemoteAccessTests
         await managers.FormAsync();
         var addresses = await Task.WhenAll(managers.Select(TlsAddressAsync));
         (await managers[0].SwarmnetAsync(["access", "update", .. addresses.Select(address => $"--address={address}")])).Succeeded();
-        (await managers[0].SwarmnetAsync("user", "create", "ann", "--role", "admin", "--output", $"{home.Root}/ann.tar")).Succeeded();
+        (await managers[0].SwarmnetAsync("user", "create", "dev", "--role", "admin", "--output", $"{home.Root}/dev.tar")).Succeeded();
 
-        (await home.DockerAsync("context", "import", "prod", "ann.tar")).Succeeded();
+        (await home.DockerAsync("context", "import", "prod", "dev.tar")).Succeeded();
         Assert.That((await home.DockerAsync("--context", "prod", "node", "ls", "-q")).Succeeded().Split('\n'), Has.Length.EqualTo(3));
         (await home.DockerAsync("--context", "prod", "service", "create", "-d", "--no-resolve-image", "--name", "web",
             "--constraint", "node.labels.go==yes", "sleep", "6000")).Succeeded();
@@ -36,7 +36,7 @@ internal sealed class RemoteAccessTests
         await home.SucceedAsync("context", "import", "prod", "exported.tar");
         await home.SucceedAsync("context", "use", "prod");
         foreach (var address in addresses)
-            Assert.That(await home.SucceedAsync("--context", "prod", "-H", $"tcp://{address}", "whoami"), Does.Contain("ann"));
+            Assert.That(await home.SucceedAsync("--context", "prod", "-H", $"tcp://{address}", "whoami"), Does.Contain("dev"));
 
         // Waits for a task that can only be placed after the kill.
         var scaling = home.RunAsync("service", "scale", "web=2");
@@ -48,7 +48,7 @@ internal sealed class RemoteAccessTests
         Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
         Assert.That((await home.SwarmnetAsync("exec", "web.1", "echo", "inside")).Succeeded(), Is.EqualTo("inside"));
 
-        (await managers[1].SwarmnetAsync("user", "rm", "ann")).Succeeded();
+        (await managers[1].SwarmnetAsync("user", "rm", "dev")).Succeeded();
         Assert.That((await home.RunAsync("service", "ls")).Error, Does.Contain("revoked").And.Contain("context import --force prod"));
     }
 }

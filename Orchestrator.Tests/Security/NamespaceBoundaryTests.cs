@@ -95,7 +95,7 @@ public sealed class NamespaceBoundaryTests
         _host.Node.Engine = _host.Node.Engine with { Containers = 7, Images = 9 };
         await CreateAsync("blue", Spec("web").Replace("app:1", own, StringComparison.Ordinal));
         await CreateAsync("default", Spec("web").Replace("app:1", other, StringComparison.Ordinal));
-        var user = await _host.CreateUserAsync("bea", "deployer:blue");
+        var user = await _host.CreateUserAsync("qa1", "deployer:blue");
 
         Assert.That((await _host.GetAsync("/swarmnet/v1/images")).Body, Does.Contain("app:1").And.Contain("hidden:1"));
         Assert.That((await user.GetAsync("/swarmnet/v1/images")).Body, Does.Contain("app:1").And.Not.Contain("hidden"));
@@ -112,7 +112,7 @@ public sealed class NamespaceBoundaryTests
     [TestCase("host")]
     public async Task A_deployer_cannot_join_a_network_of_the_node(string network)
     {
-        var user = await _host.CreateUserAsync("bea", "deployer:blue");
+        var user = await _host.CreateUserAsync("qa1", "deployer:blue");
         AssertDenied(await user.CreateAsync(Spec("web", task: $$""" "Networks":[{"Target":"{{network}}"}] """)), "use host-namespace");
     }
 
@@ -123,12 +123,12 @@ public sealed class NamespaceBoundaryTests
         await CreateAsync(privileged, Spec("app", Bind));
         await CreateAsync(plain, Spec("app"));
         await _host.CreateRoleAsync("mounter", "use:host-mount");
-        var user = await _host.CreateUserAsync("bea", "deployer:blue", "deployer:default", $"mounter:{plain}");
+        var user = await _host.CreateUserAsync("qa1", "deployer:blue", "deployer:default", $"mounter:{plain}");
         var sidecar = Spec("side", service: Label("volumes-from", "app"));
         AssertDenied(await user.PostAsync($"/ns/{privileged}/services/create", sidecar), "use host-mount");
         AssertDenied(await user.SendAsync("DELETE", $"/ns/{privileged}/services/app"), "use host-mount");
 
-        var deployer = await _host.CreateUserAsync("dana", $"deployer:{plain}");
+        var deployer = await _host.CreateUserAsync("dev2", $"deployer:{plain}");
         Expect(201, await deployer.CreateAsync(sidecar));
         // The other namespace's untrusted sidecar does not keep this service from gaining access.
         var service = _host.State.In(Namespaces.ToStored(privileged)).ServiceNamed("app")!;
@@ -142,7 +142,7 @@ public sealed class NamespaceBoundaryTests
     public async Task Equal_account_names_are_separate_accounts(string strong, string weak)
     {
         var spec = Spec("app", service: Label("service-account", "bot"));
-        var user = await _host.CreateUserAsync("bea", $"deployer:{weak}");
+        var user = await _host.CreateUserAsync("qa1", $"deployer:{weak}");
         Expect(201, await _host.PostAsync($"/ns/{strong}{Accounts}", """{"Name":"bot","Roles":["operator"]}"""));
         var first = await _host.AddTaskAsync(await CreateAsync(strong, spec), 1, TaskState.Running, FakeNode.Id.Value);
         Assert.That(Expect(400, await user.CreateAsync(spec)).Message, Does.Contain("service account bot does not exist"));

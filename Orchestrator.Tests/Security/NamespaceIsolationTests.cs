@@ -35,8 +35,8 @@ public sealed class NamespaceIsolationTests(string owner, string other)
         _host.Context.Manager = _host.Context.Manager! with { Stats = new NoReadings() };
         await _host.CreateNamespaceAsync("red");
         await _host.CreateNamespaceAsync("blue");
-        _owner = await _host.CreateUserAsync("ann", $"deployer:{owner}");
-        _other = await _host.CreateUserAsync("bob", $"operator:{other}");
+        _owner = await _host.CreateUserAsync("dev", $"deployer:{owner}");
+        _other = await _host.CreateUserAsync("ops", $"operator:{other}");
 
         var network = await CreateAsync(_owner, "/networks/create", $$"""{"Name":"{{Canary}}"}""");
         var secret = await CreateAsync(_owner, "/secrets/create", FileBody(Canary));

@@ -56,7 +56,7 @@ internal sealed class OidcTokenTests : IDisposable
 
     public void Dispose() => _home.Dispose();
 
-    [TestCase("{}", 200, """sso:ann","Namespace":"blue","Roles":["deployer:blue"]""")]
+    [TestCase("{}", 200, """sso:dev","Namespace":"blue","Roles":["deployer:blue"]""")]
     [TestCase("""{"groups":"cn=dev,o=acme","aud":["other","cluster"]}""", 200, "deployer:blue")]
     [TestCase("""{"groups":null,"repository":"acme/shop","ref":"refs/heads/main"}""", 200, """["viewer:blue"]""")]
     [TestCase("""{"groups":null,"repository":"acme/shop","ref":"refs/heads/main2"}""", 403, "has no role")]
@@ -67,9 +67,9 @@ internal sealed class OidcTokenTests : IDisposable
     [TestCase("""{"aud":"other"}""", 401, "another audience")]
     [TestCase("""{"aud":null}""", 401, "another audience")]
     [TestCase("""{"exp":null}""", 401, "no expiry")]
-    [TestCase("""{"exp":-5}""", 200, "sso:ann")]
+    [TestCase("""{"exp":-5}""", 200, "sso:dev")]
     [TestCase("""{"exp":-120}""", 401, "expired")]
-    [TestCase("""{"nbf":30}""", 200, "sso:ann")]
+    [TestCase("""{"nbf":30}""", 200, "sso:dev")]
     [TestCase("""{"nbf":300}""", 401, "check the clocks")]
     public async Task The_claims_decide(string changes, int status, string text)
     {
@@ -152,7 +152,7 @@ internal sealed class OidcTokenTests : IDisposable
     [Test]
     public async Task Changes_to_a_provider_apply_to_issued_tokens_and_open_streams()
     {
-        var user = UserWith("""{"email":"ann@example.com","realm":{"roles":["ops"]}}""");
+        var user = UserWith("""{"email":"dev@example.com","realm":{"roles":["ops"]}}""");
         await _home.SucceedAsync("identity-provider", "update", "sso", "--groups-claim", "realm.roles", "--group-add", "ops=operator",
             "--group-rm", "cn=dev,o=acme", "--rule-rm", "ref=refs/heads/main,repository=acme/*");
         Assert.That((await user.GetAsync(WhoAmI)).Json["Roles"]!.ToJsonString(), Is.EqualTo("""["operator:*"]"""));
@@ -161,7 +161,7 @@ internal sealed class OidcTokenTests : IDisposable
 
         await _home.SucceedAsync("identity-provider", "update", "sso", "--user-claim", "email");
         Assert.That(TestUsers.Expect(403, await user.GetAsync(WhoAmI)).Message, Does.Contain("no verified e-mail"));
-        user = UserWith("""{"email":"ann@example.com","email_verified":true,"realm":{"roles":["ops"]}}""");
+        user = UserWith("""{"email":"dev@example.com","email_verified":true,"realm":{"roles":["ops"]}}""");
         using var events = await user.OpenAsync("GET", "/events");
         Assert.That(events.IsSuccessStatusCode);
         await _home.SucceedAsync("identity-provider", "rm", "sso");
@@ -173,7 +173,7 @@ internal sealed class OidcTokenTests : IDisposable
     public async Task Nobody_grants_or_redirects_more_than_they_hold()
     {
         await _host.CreateRoleAsync("trust", "*:identity-provider");
-        var user = await _host.CreateUserAsync("bob", "trust:*", "viewer:*");
+        var user = await _host.CreateUserAsync("ops", "trust:*", "viewer:*");
         TestUsers.Expect(403, await user.PostAsync($"{Providers}/sso/update", """{"GroupsClaim":"name"}"""));
         TestUsers.Expect(403, await user.SendAsync("DELETE", $"{Providers}/sso"));
         TestUsers.Expect(403, await user.PostAsync(Providers, Request("admin")));
@@ -251,7 +251,7 @@ internal sealed class OidcTokenTests : IDisposable
     /// <param name="changes">null removes a claim; times are in seconds from now</param>
     private string Claims(string changes)
     {
-        var claims = JsonNode.Parse($$"""{"iss":"{{Issuer}}","aud":"cluster","sub":"ann","exp":600,"groups":["cn=dev,o=acme"]}""")!.AsObject();
+        var claims = JsonNode.Parse($$"""{"iss":"{{Issuer}}","aud":"cluster","sub":"dev","exp":600,"groups":["cn=dev,o=acme"]}""")!.AsObject();
         foreach (var (name, value) in JsonNode.Parse(changes)!.AsObject())
             claims[name] = value?.DeepClone();
         return new JsonObject(claims.Where(claim => claim.Value is not null).Select(claim => KeyValuePair.Create<string, JsonNode?>(

@@ -16,22 +16,22 @@ internal sealed class ContextCommandsTests
 
     private static byte[] Archive => ContextArchive.Write(new IssuedCredentialDto
     {
-        User = "ann", Hosts = ["tcp://127.0.0.1:1", "tcp://[::1]:2"], CaCertificate = Ca, Token = "swarmnet_hidden",
+        User = "dev", Hosts = ["tcp://127.0.0.1:1", "tcp://[::1]:2"], CaCertificate = Ca, Token = "swarmnet_hidden",
     });
 
     [Test]
     public async Task An_imported_context_is_private_and_shows_no_secret()
     {
         using var home = new UserHome();
-        await File.WriteAllBytesAsync(Path.Combine(home.Root, "ann.tar"), Archive);
-        await home.SucceedAsync("context", "import", "prod", "ann.tar");
+        await File.WriteAllBytesAsync(Path.Combine(home.Root, "dev.tar"), Archive);
+        await home.SucceedAsync("context", "import", "prod", "dev.tar");
         Assert.That(File.GetUnixFileMode(home.FileOf("prod")), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
         Assert.That(await home.SucceedAsync("context", "ls"), Does.Contain("tcp://127.0.0.1:1,tcp://[::1]:2").And.Not.Contain("hidden"));
         Assert.That(await home.SucceedAsync("context", "inspect", "prod"), Does.Contain("BEGIN CERTIFICATE").And.Not.Contain("hidden"));
 
         await home.SucceedAsync("context", "update", "prod", "--namespace", "blue");
-        Assert.That((await home.RunAsync("context", "import", "prod", "ann.tar")).ExitCode, Is.EqualTo(ExitCode.Conflict));
-        await home.SucceedAsync("context", "import", "--force", "prod", "ann.tar");
+        Assert.That((await home.RunAsync("context", "import", "prod", "dev.tar")).ExitCode, Is.EqualTo(ExitCode.Conflict));
+        await home.SucceedAsync("context", "import", "--force", "prod", "dev.tar");
         Assert.That(await home.SucceedAsync("context", "inspect", "-f", "{{.Namespace}}", "prod"), Is.EqualTo("blue"));
         await home.SucceedAsync("context", "update", "prod", "--namespace", "");
         Assert.That(await home.SucceedAsync("context", "inspect", "-f", "{{.Namespace}}", "prod"), Is.Empty);
@@ -233,7 +233,7 @@ internal sealed class ContextCommandsTests
     }
 
     [TestCase("ssh://host", "-- host")]
-    [TestCase("ssh://ann@corp@host:2222/", "-l ann@corp -p 2222 -- host")]
+    [TestCase("ssh://dev@corp@host:2222/", "-l dev@corp -p 2222 -- host")]
     [TestCase("ssh://[::1]:22", "-p 22 -- ::1")]
     public void An_ssh_address_becomes_arguments(string address, string arguments) => Assert.That(
         string.Join(' ', SshAddress.Parse(address).Arguments),
@@ -243,7 +243,7 @@ internal sealed class ContextCommandsTests
     [TestCase("ssh://-oOption=1")]
     [TestCase("ssh://-l@host")]
     [TestCase("ssh://[-v]")]
-    [TestCase("ssh://ann:hidden@host")]
+    [TestCase("ssh://dev:hidden@host")]
     [TestCase("ssh://a b")]
     [TestCase("ssh://host:x")]
     [TestCase("ssh://host/a;b")]

@@ -119,7 +119,7 @@ internal sealed class FailoverTests
     public async Task An_expired_client_certificate_is_named()
     {
         var past = TimeProvider.System.GetUtcNow().AddDays(-2);
-        using var certificate = ApiAuthority.IssueClient(Authority, "ann", past, past.AddDays(1));
+        using var certificate = ApiAuthority.IssueClient(Authority, "dev", past, past.AddDays(1));
         using var key = certificate.GetECDsaPrivateKey()!;
         using var port = new ClosedPort();
         using var home = new UserHome();

@@ -13,7 +13,7 @@ internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
 
     private static readonly TimeSpan MaxAgeForWrite = TimeSpan.FromSeconds(1);
 
-    private volatile Preference _preference = new(target.Hosts[0], null);
+    private volatile ChosenHost _preference = new(target.Hosts[0], null);
     private volatile bool _hasConnected;
 
     public string Current => _preference.Host;
@@ -85,5 +85,5 @@ internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
         }
     }
 
-    private sealed record Preference(string Host, long? ConfirmedAt);
+    private sealed record ChosenHost(string Host, long? ConfirmedAt);
 }

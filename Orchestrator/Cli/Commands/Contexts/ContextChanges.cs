@@ -9,7 +9,7 @@ internal static class ContextChanges
     public static CliCommand BuildImport() => new(
         "context import", "Create a context from the file that \"swarmnet user create\" wrote.", ImportAsync)
     {
-        Examples = ["swarmnet context import prod ann.tar", "swarmnet context import --force prod - < ann.tar"],
+        Examples = ["swarmnet context import prod dev.context", "swarmnet context import --force prod - < dev.context"],
         Usage = "NAME FILE|-", MinArguments = 2, MaxArguments = 2,
         Flags = [Flag.Switch("--force", "Replace an existing context of this name", "-f")],
     };

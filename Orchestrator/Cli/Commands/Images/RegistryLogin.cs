@@ -13,7 +13,7 @@ internal static class RegistryLogin
     {
         Examples =
         [
-            "swarmnet login --username ann registry.example.com",
+            "swarmnet login --username dev registry.example.com",
             "swarmnet login --username ci --password-stdin registry.example.com <password",
         ],
         Usage = "[REGISTRY]",
