@@ -13,6 +13,12 @@ public sealed class DocumentTests
 
     private static readonly Regex TestName = new("^[A-Z][a-z]*(_[A-Za-z0-9]+){2,}$", RegexOptions.NonBacktracking);
 
+    private static readonly Lazy<HashSet<string>> Types = Declared<BaseTypeDeclarationSyntax>(type => type.Identifier.Text);
+    private static readonly Lazy<HashSet<string>> Methods = Declared<MethodDeclarationSyntax>(method => method.Identifier.Text);
+
+    private static Lazy<HashSet<string>> Declared<T>(Func<T, string> name) =>
+        new(() => [.. SourceTree.All.SelectMany(file => file.Root.DescendantNodes().OfType<T>()).Select(name)]);
+
     private static IEnumerable<string> Documents =>
         Directory.EnumerateFiles(Path.Combine(SourceTree.RootDirectory, "docs"), "*.md", SearchOption.AllDirectories)
             .Select(path => Path.GetRelativePath(SourceTree.RootDirectory, path))
@@ -28,15 +34,9 @@ public sealed class DocumentTests
             .ToArray();
         var paths = names.Where(name => RepositoryPath.IsMatch(name))
             .Where(path => !Path.Exists(Path.Combine(SourceTree.RootDirectory, path)));
-        var known = SourceTree.All.SelectMany(file => file.Root.DescendantNodes().OfType<BaseTypeDeclarationSyntax>())
-            .Select(type => type.Identifier.Text)
-            .ToHashSet();
-        var types = names.Where(name => TypeName.IsMatch(name) && !known.Contains(name));
+        var types = names.Where(name => TypeName.IsMatch(name) && !Types.Value.Contains(name));
         Assert.That(paths, Is.Empty, "paths");
-        var methods = SourceTree.All.SelectMany(file => file.Root.DescendantNodes().OfType<MethodDeclarationSyntax>())
-            .Select(method => method.Identifier.Text)
-            .ToHashSet();
-        var tests = names.Where(name => TestName.IsMatch(name) && !methods.Contains(name));
+        var tests = names.Where(name => TestName.IsMatch(name) && !Methods.Value.Contains(name));
         Assert.That(types, Is.Empty, "types");
         Assert.That(tests, Is.Empty, "tests");
     }

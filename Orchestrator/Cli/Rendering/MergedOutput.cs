@@ -36,7 +36,7 @@ internal sealed class MergedOutput(TextWriter output)
         {
             (_array, _isIndented, IsListing) = (_array ?? [], _isIndented || lines.Length > 1, true);
             foreach (var item in array)
-                _array.Add(Labelled(context, item!.DeepClone().AsObject()));
+                _array.Add((JsonNode)Labelled(context, item!.DeepClone().AsObject()));
             return;
         }
         foreach (var line in lines)
