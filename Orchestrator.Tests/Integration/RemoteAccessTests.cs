@@ -32,6 +32,9 @@ internal sealed class RemoteAccessTests
         Assert.That((await home.DockerAsync("--context", "prod", "node", "ls", "-q")).Succeeded().Split('\n'), Has.Length.EqualTo(3));
         (await home.DockerAsync("--context", "prod", "service", "create", "-d", "--no-resolve-image", "--name", "web",
             "--constraint", "node.labels.go==yes", "sleep", "6000")).Succeeded();
+        (await managers[0].SwarmnetAsync("user", "create", "guest", "--role", "viewer", "--output", $"{home.Root}/guest.tar")).Succeeded();
+        (await home.DockerAsync("context", "import", "guest", "guest.tar")).Succeeded();
+        Assert.That((await home.DockerAsync("--context", "guest", "inspect", "-f", "{{.Spec.Name}}", "web")).Succeeded(), Is.EqualTo("web"));
         (await home.DockerAsync("context", "export", "prod", "exported.tar")).Succeeded();
         await home.SucceedAsync("context", "import", "prod", "exported.tar");
         await home.SucceedAsync("context", "use", "prod");

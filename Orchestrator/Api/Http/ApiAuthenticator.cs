@@ -45,7 +45,14 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
     {
         http.Response.Headers[DeniedHeader] = "true";
         return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, http.RequiredPermission() is { } permission
-            ? caller.Lacks(permission)
+            ? caller.Lacks(permission) + EngineHint(http, permission)
             : "this route declares no permission");
     }
+
+    /// <summary><c>docker inspect</c> tries the engine's objects first, and continues only after these words.</summary>
+    private static string EngineHint(HttpContext http, Permission permission) =>
+        http.IsFromUser() && permission is { Verb: Verb.Read, Kind: "engine" or "engine-host" }
+            ? ": commands for containers, images and engine volumes are not supported with your roles; use "
+                + "docker service, or swarmnet exec and swarmnet volume"
+            : "";
 }

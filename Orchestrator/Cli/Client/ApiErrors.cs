@@ -48,7 +48,8 @@ internal static class ApiErrors
     private static int ExitCodeOf(HttpStatusCode status, string code) => code switch
     {
         ErrorCodes.InUse or ErrorCodes.DependencyCycle or ErrorCodes.VersionConflict or ErrorCodes.AlreadyInCluster
-            or ErrorCodes.ManagerCannotLeave or ErrorCodes.LastManagerCannotLeave => ExitCode.Conflict,
+            or ErrorCodes.ManagerCannotLeave or ErrorCodes.LastManagerCannotLeave
+            or ErrorCodes.QuotaExceeded => ExitCode.Conflict,
         ErrorCodes.PredefinedNetwork => ExitCode.Failed,
         ErrorCodes.NoLeader => ExitCode.Unreachable,
         _ => ExitCodeOf(status),

@@ -52,7 +52,7 @@ internal sealed record ManagerFailure(string Host, string Reason)
         var cluster = target.Context is { } name ? $"context {name}" : "the cluster";
         var fix = hasNoLeader ? "Restore quorum (a majority of the managers), then run the command again."
             : failures.Any(failure => failure.IsUntrusted)
-                ? "Check that the host is a manager of this cluster.\n"
+                ? "Check that the host is a manager of this cluster. If it is locked, unlock it on that host.\n"
                     + "If the API's CA was rotated, get the new certificate from an administrator and "
                     + (target.Context is null
                         ? "point SWARMNET_CA_CERT to it."
