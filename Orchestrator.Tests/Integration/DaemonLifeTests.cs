@@ -93,7 +93,7 @@ internal sealed class DaemonLifeTests
     public async Task Leaving_with_force_leaves_no_process_and_no_file()
     {
         await using var daemon = await DaemonProcess.StartAsync();
-        var fresh = Files(daemon);
+        var fresh = daemon.StateFiles();
         await daemon.InitAsync();
         await daemon.Api.CreateAsync(ServiceSpecs.Web("web", 3));
         await daemon.Api.WaitRunningAsync("web", 3);
@@ -103,14 +103,11 @@ internal sealed class DaemonLifeTests
         Assert.That(daemon.TaskProcesses(), Has.Length.EqualTo(3), "a refusal changes nothing");
         (await daemon.Api.PostAsync("/swarm/leave?force=true", null)).Succeeded();
         Assert.That(daemon.Shims(), Is.Empty);
-        Assert.That(Files(daemon), Is.EqualTo(fresh));
+        Assert.That(daemon.StateFiles(), Is.EqualTo(fresh));
         await daemon.InitAsync();
         Assert.That((await daemon.Api.ReadAsync("/services")).AsArray(), Is.Empty, "a new cluster is empty");
     }
 
     private static async Task NodeReadyAsync(DaemonProcess daemon) => await Eventually.Get("a ready node",
         () => daemon.Api.ReadAsync("/nodes"), nodes => (string?)nodes[0]!["Status"]!["State"] == "ready");
-
-    private static string[] Files(DaemonProcess daemon) =>
-        [.. Directory.EnumerateFiles(daemon.DataDirectory, "*", SearchOption.AllDirectories).Order()];
 }

@@ -129,6 +129,13 @@ internal sealed class DaemonProcess : IAsyncDisposable
         }
     }
 
+    /// <summary>The files in the data directory, except the audit log, which outlives every membership.</summary>
+    public string[] StateFiles() =>
+    [
+        .. Directory.EnumerateFiles(DataDirectory, "*", SearchOption.AllDirectories)
+            .Where(path => !path.StartsWith(Path.Combine(DataDirectory, "audit/"), StringComparison.Ordinal)).Order(),
+    ];
+
     public string ReadLog() => File.Exists(Log) ? File.ReadAllText(Log) : "";
 
     /// <summary>The stock docker client against this daemon.</summary>

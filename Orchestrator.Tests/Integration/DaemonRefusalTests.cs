@@ -13,7 +13,7 @@ internal sealed class DaemonRefusalTests
     [TestCase("--listen-addr", "127.0.0.1:99999", "99999")]
     [TestCase("--hostname", "two words", "two words")]
     [TestCase("--engine-label", "no-value", "no-value")]
-    [TestCase("--host", "tcp://192.0.2.1:2375", "loopback")]
+    [TestCase("--host", "http://127.0.0.1:2375", "expected tcp://")]
     [TestCase("--host", "ftp://127.0.0.1:1", "ftp")]
     [TestCase("--docker-host", "tcp://1.2.3.4:2375", "unix://")]
     [TestCase("--log-format", "xml", "xml")]
@@ -94,7 +94,7 @@ internal sealed class DaemonRefusalTests
         Assert.That(answer.Status, Is.EqualTo(503), answer.Body);
         Assert.That(answer.Message, Does.Contain(taken.LocalEndpoint.ToString()).And.Contain("--listen-addr"));
         Assert.That(Directory.EnumerateFileSystemEntries(daemon.DataDirectory).Select(Path.GetFileName),
-            Is.SubsetOf(new[] { "lock", "processes", "certificates" }));
+            Is.SubsetOf(new[] { "lock", "processes", "certificates", "audit" }));
         Assert.That((string?)(await daemon.Api.ReadAsync("/info"))["Swarm"]!["LocalNodeState"], Is.EqualTo("inactive"));
     }
 

@@ -84,7 +84,7 @@ internal sealed class JoinTests
 
     private async Task RefusedAsync(string token, string address, params string[] expected)
     {
-        var before = Files();
+        var before = _worker.StateFiles();
         var refused = await JoinAsync(_worker, token, address);
         Assert.That(refused.ExitCode, Is.Not.Zero, refused.All);
         TestContext.Out.WriteLine(refused.Errors.Trim());
@@ -92,16 +92,13 @@ internal sealed class JoinTests
             Assert.That(refused.Errors, Does.Contain(text));
         Assert.That(refused.Errors, Does.Not.Contain("   at ").And.Not.Contain("Exception"));
         Assert.That(refused.Output, Is.Empty);
-        Assert.That(Files(), Is.EqualTo(before), "nothing is left behind");
+        Assert.That(_worker.StateFiles(), Is.EqualTo(before), "nothing is left behind");
         Assert.That((string?)(await _worker.Api.ReadAsync("/info"))["Swarm"]!["LocalNodeState"], Is.EqualTo("inactive"));
         Assert.That((await _manager.Api.ReadAsync("/nodes")).AsArray(), Has.Count.EqualTo(1), "no node came to be");
     }
 
     private static Task<ProgramResult> JoinAsync(DaemonProcess daemon, string token, string address) =>
         daemon.SwarmnetAsync("join", "--token", token, address);
-
-    private string[] Files() =>
-        [.. Directory.EnumerateFiles(_worker.DataDirectory, "*", SearchOption.AllDirectories).Order()];
 
     private static int FreePort()
     {

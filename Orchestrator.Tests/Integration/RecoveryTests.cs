@@ -124,7 +124,7 @@ internal sealed class RecoveryTests
         Assert.That((await RestoreAsync(restored, changed)).Errors, Does.Contain("modified or damaged"));
         Assert.That((await RestoreAsync(restored, _passphrase)).Errors, Does.Contain("not a backup"));
         Assert.That((await BackupAsync(restored)).Errors, Does.Contain("not a swarm manager"));
-        Assert.That(Directory.GetFileSystemEntries(restored.DataDirectory).Select(Path.GetFileName), Is.EquivalentTo((string[])["lock"]));
+        Assert.That(Directory.GetFileSystemEntries(restored.DataDirectory).Select(Path.GetFileName).Where(name => name != "audit"), Is.EqualTo(["lock"]));
     }
 
     private static async Task CheckAsync(DaemonProcess restored, string managerToken)
