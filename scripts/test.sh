@@ -54,9 +54,9 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 }
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
-lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
+lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,ClusterKeys}Tests
 lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests \
-  {Namespace,SecurityContext,PushedImage}LabTests
+  {Namespace,SecurityContext,PushedImage}LabTests Chaos.ChaosTests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
 filters[unit]=${unclaimed:1}

@@ -6,7 +6,7 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>
-/// Service creates by a deployer over TLS, against creates on the socket of a version without authorization and audit.
+/// Service creates by root, by a deployer, and by a deployer over TLS, against creates on the socket of a version without authorization and audit.
 /// The rounds alternate, and each has a new daemon.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]

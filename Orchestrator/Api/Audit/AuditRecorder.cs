@@ -34,14 +34,12 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
 
     public static string ClientOf(HttpContext http)
     {
-        if (http.Connection.RemoteIpAddress is { } address)
-            return ClientAddress.Plain(address).ToString();
-        if (RawConnection.KindOf(http) != ApiSocketKind.Own)
-            return "task socket";
-        if (http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
-            && IPAddress.TryParse(http.Request.Headers[FromHeader].ToString(), out var browser))
+        if (http.Request.Headers.TryGetValue(FromHeader, out var from) && http.Connection.RemoteIpAddress is null
+            && RawConnection.KindOf(http) == ApiSocketKind.Own
+            && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
+            && IPAddress.TryParse(from.ToString(), out var browser))
             return browser.ToString();
-        return UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}" : "socket";
+        return http.Features.Get<RawConnection>() is { } connection ? connection.Peer ??= PeerOf(http) : PeerOf(http);
     }
 
     public async Task InvokeAsync(HttpContext http)
@@ -121,6 +119,12 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         text.Length <= MaxText && !text.AsSpan().ContainsAnyExceptInRange(' ', '~')
         ? text
         : string.Concat(text.Take(MaxText).Select(c => c is >= ' ' and <= '~' ? c : '?'));
+
+    private static string PeerOf(HttpContext http) =>
+        http.Connection.RemoteIpAddress is { } address ? ClientAddress.Plain(address).ToString()
+        : RawConnection.KindOf(http) != ApiSocketKind.Own ? "task socket"
+        : UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}"
+        : "socket";
 
     private static uint? UserIdOf(Socket? socket)
     {

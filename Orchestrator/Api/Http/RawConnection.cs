@@ -37,6 +37,9 @@ internal sealed partial class RawConnection(ConnectionContext inner, ApiSocketKi
 
     public ApiSocketKind Kind => kind;
 
+    /// <summary>The client as the audit log names it; null until a request was recorded.</summary>
+    public string? Peer { get; set; }
+
     public override string ConnectionId { get => inner.ConnectionId; set => inner.ConnectionId = value; }
 
     public override IFeatureCollection Features => inner.Features;

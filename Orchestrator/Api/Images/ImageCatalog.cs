@@ -50,8 +50,9 @@ internal static class ImageCatalog
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         var container = spec.Template.Container;
-        if (container.Image == stored?.Template.Container.Image || !ImageName.TryParse(container.Image, out var name)
-            || name.Digest.Length > 0 || Resolve(state, name) is not { } latest)
+        if (container.Image == stored?.Template.Container.Image || !Copies(state).Any()
+            || !ImageName.TryParse(container.Image, out var name) || name.Digest.Length > 0
+            || Resolve(state, name) is not { } latest)
             return spec;
         container = container with { Image = name.PinnedTo(latest.Name.Digest) };
         return spec with { Template = spec.Template with { Container = container } };

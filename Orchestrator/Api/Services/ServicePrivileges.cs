@@ -83,7 +83,8 @@ internal static class ServicePrivileges
         }
 
         var isChecked = !caller.Has(Unchecked);
-        if (isChecked)
+        var isPlain = old is null && (isChecked || state.Access is not null) && IsPlain(state, next, manager.TlsPort);
+        if (isChecked && !isPlain)
         {
             if (old is not null)
                 RequireControl(manager, state, old);
@@ -95,7 +96,7 @@ internal static class ServicePrivileges
         // An idle job has only finished tasks to show that the restriction would keep it from running.
         if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
             RequireControl(manager, state, old, withFinishedTasks: true);
-        if (state.Access is { } access)
+        if (state.Access is { } access && !isPlain)
         {
             var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
             if (gainsAccess)
@@ -112,6 +113,12 @@ internal static class ServicePrivileges
             ? changes
             : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
     }
+
+    /// <summary>Most new services need no permission and share nothing, which is much cheaper to establish.</summary>
+    private static bool IsPlain(StateSnapshot state, Service created, int? apiPort) =>
+        ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
+        && !state.Claims.StartingWith(Claim.OnSource(created.Namespace, created.Spec.Name)).Any()
+        && !HostNeeds.Of(created.Spec, state, apiPort).Any();
 
     /// <summary>Concurrent writers already see the sources of a stored, restricted sidecar.</summary>
     private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
