@@ -32,7 +32,7 @@ internal static class OidcTokens
         var cache = IssuerCache.Of(provider, time);
         var keys = (await cache.GetAsync().WaitAsync(ct)).SigningKeys;
         var result = await VerifyAsync(provider, token, keys, checksClaims: true);
-        // For an unknown key, the library reports a wrong claim instead of the signature. Only a genuine token is told.
+        // For an unknown key, the library reports a claim error instead of the signature error, so verify that first.
         if (!result.IsValid && !(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
         {
             keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys;
