@@ -33,8 +33,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         IReadOnlyList<NamespaceDto> list =
         [
             .. rows.Keys.Prepend(Namespaces.Default).Distinct()
-                .Where(name => caller.Grants.Any(grant => grant.Role != AccessRole.Authenticated
-                    && (grant.Namespace == name || grant.Namespace == Namespaces.All)))
+                .Where(caller.HasRoleIn)
                 .Select(name => Write(name, rows.GetValueOrDefault(name)?.Quota ?? new(), QuotaUsage.Of(state, name))),
         ];
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
