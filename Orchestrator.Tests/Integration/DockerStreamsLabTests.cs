@@ -52,15 +52,16 @@ public sealed class DockerStreamsLabTests : DockerLab
     [Test]
     public async Task A_followed_log_shows_a_line_when_it_is_written_and_ends_with_the_container()
     {
-        var id = await StartAsync(Next("echo ready; while [ ! -e /tmp/go ]; do sleep 0.05; done; echo done"));
+        var id = await StartAsync(Next("trap 'echo done; exit' USR1; echo ready; while :; do sleep 0.05; done"));
         var container = (await Engine.InspectAsync(id, default))!;
         using var limit = new CancellationTokenSource(Patience);
         var seen = new List<string>();
         await foreach (var line in Engine.LogsAsync(container, new LogOptions { Follow = true }, limit.Token))
         {
             seen.Add(Text(line));
+            // A signal, because a command in the container could be killed by the exit that it causes.
             if (seen.Count == 1)
-                await Lab.DockerAsync(1, "exec", id, "touch", "/tmp/go");
+                await Lab.DockerAsync(1, "kill", "--signal", "USR1", id);
         }
         Assert.That(seen, Is.EqualTo(new[] { "ready\n", "done\n" }));
     }

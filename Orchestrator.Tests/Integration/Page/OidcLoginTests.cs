@@ -108,7 +108,7 @@ internal sealed class OidcLoginTests
 
         var page = await SignInAsync("developer");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Services" }).First).ToBeVisibleAsync();
-        Assert.That(page.Url, Is.EqualTo(address));
+        await Expect(page).ToHaveURLAsync($"{address}?namespace=default");
 
         async Task<IPage> SignInAsync(string user)
         {
