@@ -140,6 +140,11 @@ public sealed record RoutedService
 
     /// <inheritdoc cref="INamespaced.Namespace"/>
     [Key(7)] public string Namespace { get; init; } = "";
+
+    /// <summary>Null if it has neither a domain nor a mesh port.</summary>
+    [Key(8)] public HttpService? Http { get; init; }
+
+    [Key(9)] public NetworkPolicy? Policy { get; init; }
 }
 
 /// <summary>A service on one of its networks.</summary>
@@ -195,6 +200,12 @@ public sealed record RoutedTask
 
     /// <summary>Of its service. An attached container has none, and counts as part of its network's.</summary>
     [Key(11)] public string Namespace { get; init; } = "";
+
+    /// <summary>The inferred target of routes that name no port; 0 if it is unknown or not needed.</summary>
+    [Key(12)] public int HttpPort { get; init; }
+
+    /// <summary>Equal to the service's <see cref="Model.Service.TemplateRevision"/> if the task is current.</summary>
+    [Key(13)] public ulong Revision { get; init; }
 
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);

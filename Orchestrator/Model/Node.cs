@@ -170,6 +170,9 @@ public enum AgentAbilities
 
     /// <summary>The daemon's settings allow <see cref="ServiceOptions.HostPid"/>.</summary>
     AllowsHostPid = 32768,
+
+    /// <summary>It runs the proxy for domains and the mesh, and enforces network policies.</summary>
+    Gateway = 65536,
 }
 
 public enum NodeState

@@ -26,6 +26,7 @@ namespace Orchestrator.Model;
 [Union(20, typeof(AccessSettings))]
 [Union(21, typeof(IdentityProvider))]
 [Union(22, typeof(ServiceAccount))]
+[Union(23, typeof(GatewaySettings))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -66,6 +67,7 @@ public enum Table
     AccessSettings = 20,
     IdentityProviders = 21,
     ServiceAccounts = 22,
+    GatewaySettings = 23,
 }
 
 /// <summary>System data of an object.</summary>

@@ -48,6 +48,12 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>A <see cref="DnsTable"/>; several daemons of a machine do not meet.</summary>
     internal string NamesFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
 
+    /// <summary>See <see cref="Model.ProxyFiles"/>.</summary>
+    internal string ProxyDirectory => Path.Combine(MemoryDirectory, $"proxy-{StableHash.Of(DataDirectory):x16}");
+
+    /// <summary>See <see cref="Model.AccessLogFiles"/>.</summary>
+    internal string AccessLogDirectory => Path.Combine(Directory, "access");
+
     /// <summary>All that networks keep on the disk.</summary>
     internal string Directory => Path.Combine(DataDirectory, "network");
 }

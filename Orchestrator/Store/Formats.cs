@@ -49,6 +49,9 @@ public static class Formats
     /// <summary>Users, roles, namespaces, the security context, CA rotation and autolock.</summary>
     public const int Teams = 12;
 
+    /// <summary>Domains, certificates, the mesh and network policies.</summary>
+    public const int Gateway = 13;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {

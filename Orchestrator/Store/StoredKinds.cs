@@ -12,7 +12,7 @@ internal static class StoredKinds
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
     /// its state would diverge. Lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 12;
+    public const int CurrentFormat = 13;
 
     public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
     {
@@ -102,12 +102,15 @@ internal static class StoredKinds
     public static readonly StoredKind<ServiceAccount> ServiceAccounts =
         new(Table.ServiceAccounts, "service account", Formats.Teams);
 
+    public static readonly StoredKind<GatewaySettings> Gateway =
+        new(Table.GatewaySettings, "gateway setting", Formats.Gateway);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
-        Users, Access, IdentityProviders, ServiceAccounts,
+        Users, Access, IdentityProviders, ServiceAccounts, Gateway,
     ];
 
     /// <summary>Indexed by table number.</summary>

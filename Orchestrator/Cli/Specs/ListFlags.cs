@@ -13,7 +13,7 @@ internal static class ListFlags
     /// <param name="resolveEnvironment">completes a bare variable name</param>
     public static IReadOnlyList<ListFlag> All(Func<string, string> resolveEnvironment) =>
     [
-        .. Maps(), .. Texts(), Environment(resolveEnvironment), .. Records(), Devices(),
+        .. Maps(), .. Texts(), Environment(resolveEnvironment), .. Records(), Devices(), .. OptionListFlags.All(),
         new SecurityFlag
         {
             Section = FlagSection.Container, Value = "option", Removed = "a security option by its name",

@@ -49,7 +49,7 @@ internal static class OptionFlags
     }
 
     /// <summary>Derived from the declaration, so that a new option needs no entry here.</summary>
-    private static FlagSection SectionOf(ServiceOption option) => option.Flag[2..].Split('-')[0] switch
+    public static FlagSection SectionOf(ServiceOption option) => option.Flag[2..].Split('-')[0] switch
     {
         _ when option.JobsOnly => FlagSection.Jobs,
         _ when ProbeOptions.IsProbeLabel(option.Label) => FlagSection.Health,
@@ -57,7 +57,8 @@ internal static class OptionFlags
         "update" or "rollback" => FlagSection.Update,
         "restart" => FlagSection.Restart,
         "apparmor" or "pid" or "privileged" or "service" => FlagSection.Container,
-        "network" or "publish" or "balance" or "dns" => FlagSection.Networking,
+        "network" or "publish" or "balance" or "dns" or "allow" or "bandwidth" => FlagSection.Networking,
+        "domain" or "http" => FlagSection.Http,
         "volume" or "volumes" => FlagSection.Storage,
         _ => FlagSection.Placement,
     };

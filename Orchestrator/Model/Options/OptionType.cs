@@ -23,6 +23,12 @@ public abstract record OptionType(string Name)
 {
     public FlagKind FlagKind { get; init; }
 
+    /// <summary>Identifies an item of an <see cref="OptionTypes.ItemList"/>; null for other types.</summary>
+    public Func<string, string>? ItemKey { get; init; }
+
+    /// <summary>Only line breaks separate the items.</summary>
+    public bool AllowsCommas { get; init; }
+
     /// <summary>All valid values, if the type is an enumeration.</summary>
     public ImmutableArray<string> Choices { get; init; } = [];
 

@@ -29,6 +29,39 @@ public static class OptionTypes
 
     public static OptionType<string> Text(string name) => new(name, text => new(text.Trim())) { Empty = "" };
 
+    /// <summary>Items that commas or line breaks separate. An update adds and removes single items.</summary>
+    /// <param name="parse">returns null for an invalid item</param>
+    public static OptionType<ImmutableArray<T>> ItemList<T>(
+        string name, Func<string, T?> parse, string syntax, int max, bool allowsCommas = false)
+        where T : class
+    {
+        return new(name, Parse)
+        {
+            Empty = [],
+            FlagKind = FlagKind.EditableList,
+            AllowsCommas = allowsCommas,
+            ItemKey = item => item.Split('=')[0],
+            Normalize = text => Parse(text).Expected is { } expected
+                ? throw new FormatException($"expected {expected}")
+                : text,
+        };
+
+        ParsedValue<ImmutableArray<T>> Parse(string text)
+        {
+            var items = SplitItems(text, allowsCommas);
+            if (items.Length > max)
+                return new([], $"at most {max} items");
+            ImmutableArray<T> values = [.. items.Select(parse).OfType<T>()];
+            return new(values, items.Length > 0 && values.Length == items.Length ? null : $"a list of {syntax}");
+        }
+    }
+
+    public static string[] SplitItems(string text, bool allowsCommas) => text.Split(
+        allowsCommas ? ['\n'] : [',', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    /// <returns>0 if the text is not a port number</returns>
+    public static int ParsePort(string text) => ParseNumber(text, NumberStyles.None, 1, ushort.MaxValue).Value;
+
     public static OptionType<T> Choice<T>(
         (string Word, T Value)[] choices, StringComparison comparison = StringComparison.Ordinal)
     {

@@ -303,6 +303,14 @@ public static class ServiceOptions
     public static readonly ProbeOptions Liveness =
         AddProbe(new("live", "liveness", onFailure: "replaced", startPeriod: "0s"));
 
+    // Options that are declared with their feature.
+    static ServiceOptions()
+    {
+        foreach (var option in GatewayOptions.All.Concat(HttpOptions.All).Concat(CanaryOptions.All)
+            .Concat(NetworkPolicyOptions.All))
+            ByLabel.Add(option.Label, option);
+    }
+
     /// <summary>
     /// The declaration that governs a label, or null. A probe governs every label with its prefix: unknown ones are
     /// refused in new specs, but are part of the templates of stored services.

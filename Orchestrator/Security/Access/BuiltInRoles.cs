@@ -8,8 +8,8 @@ internal static class BuiltInRoles
     public const string AdminName = "admin";
 
     private static readonly AccessRole Viewer = new(Permission.Each(
-        Read, "config", "event", "image", "info", "log", "network", "node", "overview", "secret", "service",
-        "service-account", "task", "usage", "volume"));
+        Read, "certificate", "config", "event", "image", "info", "log", "network", "node", "overview", "route",
+        "secret", "service", "service-account", "task", "usage", "volume"));
 
     private static readonly AccessRole Deployer = new(
         Viewer.Permissions,
@@ -17,7 +17,7 @@ internal static class BuiltInRoles
         Permission.Each(
             Create, "config", "deploy-webhook", "exec", "network", "port-forward", "secret", "service",
             "service-account"),
-        Permission.Each(Update, "config", "secret", "service", "task-archive", "volume"),
+        Permission.Each(Update, "certificate", "config", "secret", "service", "task-archive", "volume"),
         Permission.Each(
             Delete, "config", "deploy-webhook", "network", "secret", "service", "service-account", "volume"),
         Permission.Each(Rollback, "config", "secret", "service"),
@@ -27,6 +27,7 @@ internal static class BuiltInRoles
     private static readonly AccessRole Operator = new(
         Deployer.Permissions,
         Permission.Each(Read, "access-settings", "audit", "diagnosis", "log-level", "metric", "role", "user"),
+        Permission.Each(Read, "gateway-settings"),
         Permission.Each(Update, "log-level", "node", "placement"),
         Permission.Each(Delete, "node"),
         Permission.Each(Prune, "image"));

@@ -24,6 +24,8 @@ internal static class PermissionCatalog
         On("task-archive", Read, Update),
         Permission.Each(Create, "exec", "port-forward"),
         Permission.Each(Read, "audit", "event", "image", "info", "log", "node", "overview", "task", "usage"),
+        Permission.Each(Read, "certificate", "route"),
+        Permission.Each(Update, "certificate"),
         HostKinds.Select(kind => new Permission(Use, kind))).ToFrozenSet();
 
     /// <summary>In the order of kinds, then verbs.</summary>
@@ -42,6 +44,7 @@ internal static class PermissionCatalog
             On("engine-image", Read, Create, Update, Delete),
             On("engine-volume", Create, Delete),
             On("event-webhook", Read, Create, Update, Delete),
+            On("gateway-settings", Read, Update),
             On("identity-provider", Read, Create, Update, Delete),
             On("image", Create, Delete, Plan, Prune),
             On("log-level", Read, Update),

@@ -1,0 +1,83 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Primitives;
+using Orchestrator.Store;
+
+namespace Orchestrator.Allocation.Domains;
+
+/// <summary>Derives the proxy's view of a service from its options. Pure.</summary>
+internal static class HttpServices
+{
+    /// <returns>null if the service has neither a domain nor a mesh port</returns>
+    public static HttpService? Of(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec;
+        if (!GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
+            return null;
+        var rate = HttpOptions.RateLimit.Of(spec);
+        return new HttpService
+        {
+            Routes = RoutesOf(state, service),
+            MeshPorts = MeshPortsOf(spec),
+            Policy = new HttpPolicy
+            {
+                Timeout = HttpOptions.Timeout.Of(spec),
+                Retries = HttpOptions.Retries.Of(spec),
+                RateLimit = rate.Requests,
+                RatePeriod = rate.Period,
+                MaxRequests = HttpOptions.MaxRequests.Of(spec),
+                EjectAfter = HttpOptions.EjectAfter.Of(spec),
+                EjectFor = HttpOptions.EjectFor.Of(spec),
+            },
+            Gateway = new GatewayPolicy
+            {
+                RedirectsToHttps = GatewayOptions.HttpsRedirect.Of(spec),
+                StripsPrefix = GatewayOptions.StripPrefix.Of(spec),
+                ResponseHeaders = GatewayOptions.Headers.Of(spec),
+                BasicAuth = GatewayOptions.BasicAuth.Of(spec) is { Length: > 0 } name
+                    ? SecretText(state, service.Namespace, name) ?? ""
+                    : null,
+                AllowedClients = GatewayOptions.AllowedClients.Of(spec),
+                StickyCookie = GatewayOptions.StickyCookie.Of(spec),
+            },
+            Split = CanarySplit.Of(state, service),
+            LogsRequests = HttpOptions.AccessLog.Of(spec),
+        };
+    }
+
+    /// <summary>Its domains, then its redirects.</summary>
+    public static ImmutableArray<HttpRoute> RoutesOf(StateSnapshot state, Service service)
+    {
+        var domains = GatewayOptions.Domains.Of(service.Spec);
+        if (domains.IsEmpty)
+            return [];
+        var port = DeclaredPort(service.Spec);
+        return
+        [
+            .. domains.Select(route => route.Port > 0 ? route : route with { Port = port })
+                .Concat(GatewayOptions.Redirects.Of(service.Spec)
+                    .Select(route => route.RedirectTo.Length > 0 ? route : route with { RedirectTo = domains[0].Host }))
+                .Select(route => route with { Tls = CertificateSources.Of(state, service, route.Host) }),
+        ];
+    }
+
+    /// <returns>the text of the secret's current version, or null if there is none or it is not text</returns>
+    public static string? SecretText(StateSnapshot state, string space, string name)
+    {
+        try
+        {
+            return state.In(space).SecretNamed(name) is { } secret ? SavedText.Decode(secret.Data.Span) : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static ImmutableArray<int> MeshPortsOf(ServiceSpec spec) =>
+        [.. HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort).Distinct()];
+
+    /// <returns>0 if the spec does not determine it</returns>
+    private static int DeclaredPort(ServiceSpec spec) =>
+        GatewayOptions.Port.Of(spec) ?? (MeshPortsOf(spec) is [var only] ? only : 0);
+}

@@ -1,0 +1,152 @@
+using System.Net;
+using static Orchestrator.Model.Options.OptionTypes;
+
+namespace Orchestrator.Model.Options;
+
+public enum TlsMode
+{
+    /// <summary>The user's certificate if one matches, the internal CA for a private name, otherwise ACME.</summary>
+    Auto,
+
+    Acme,
+
+    Internal,
+
+    Off,
+}
+
+/// <summary>The <see cref="ServiceOptions"/> for domains.</summary>
+public static class GatewayOptions
+{
+    private const int MaxDomains = 500;
+    private const int MaxItems = 100;
+
+    public static readonly ServiceOption<ImmutableArray<HttpRoute>> Domains = new(
+        "swarmnet.domain", ItemList("domain", ParseDomain, "HOST[/PATH][=PORT]", MaxDomains))
+    {
+        Flag = "--domain",
+        Help = "Domain to serve over HTTPS on every node: shop.example.com, *.example.com or example.com/api=8080",
+        RequiredFormat = 13,
+        RequiredNetworkAbility = AgentAbilities.Gateway,
+    };
+
+    public static readonly ServiceOption<int?> Port = new("swarmnet.domain.port", Optional(Count(1, 65535)))
+    {
+        Flag = "--domain-port",
+        Help = "Port of the tasks that receives the requests for the domains; inferred if there is only one",
+    };
+
+    public static readonly ServiceOption<TlsMode> Tls = new("swarmnet.domain.tls", Choice(
+        [("auto", TlsMode.Auto), ("acme", TlsMode.Acme), ("internal", TlsMode.Internal), ("off", TlsMode.Off)]), "auto")
+    {
+        Flag = "--domain-tls",
+        Help = "Source of certificates; auto uses ACME for public names and the internal CA for private ones",
+    };
+
+    public static readonly ServiceOption<ImmutableArray<string>> Certificates = new(
+        "swarmnet.domain.certificate", ItemList("secret", NonEmpty, "secret names", MaxItems))
+    {
+        Flag = "--domain-certificate",
+        Help = "Secret with a PEM certificate chain, its private key, or both",
+    };
+
+    public static readonly ServiceOption<bool> HttpsRedirect = new("swarmnet.domain.https-redirect", Switch, "true")
+    {
+        Flag = "--domain-https-redirect",
+        Help = "Redirect HTTP requests to HTTPS",
+    };
+
+    /// <summary>An empty <see cref="HttpRoute.RedirectTo"/> stands for the service's first domain.</summary>
+    public static readonly ServiceOption<ImmutableArray<HttpRoute>> Redirects = new(
+        "swarmnet.domain.redirect", ItemList("host", ParseRedirect, "HOST[=TARGET_HOST]", MaxDomains))
+    {
+        Flag = "--domain-redirect",
+        Help = "Host to redirect to the first domain or to another host: www.example.com or old.example=new.example",
+    };
+
+    public static readonly ServiceOption<bool> StripPrefix = new("swarmnet.domain.strip-prefix", Switch, "false")
+    {
+        Flag = "--domain-strip-prefix",
+        Help = "Remove the route's path prefix before forwarding a request",
+    };
+
+    public static readonly ServiceOption<ImmutableArray<ResponseHeader>> Headers = new(
+        "swarmnet.domain.header", ItemList("header", ParseHeader, "NAME: VALUE", MaxItems, allowsCommas: true) with
+        {
+            ItemKey = item => item.Split(':')[0].ToLowerInvariant(),
+        })
+    {
+        Flag = "--domain-header",
+        Help = "Response header to set, as 'NAME: VALUE'; an empty value removes the header",
+    };
+
+    public static readonly ServiceOption<string> BasicAuth = new("swarmnet.domain.basic-auth", Text("secret"))
+    {
+        Flag = "--domain-basic-auth",
+        Help = "Secret with an htpasswd file whose users may access the domains; an empty value removes it",
+    };
+
+    public static readonly ServiceOption<ImmutableArray<string>> AllowedClients = new(
+        "swarmnet.domain.allow-ip", ItemList("cidr", ParseCidr, "IP addresses or CIDR ranges", MaxDomains))
+    {
+        Flag = "--domain-allow-ip",
+        Help = "Client address or CIDR range that may access the domains; all if not set",
+    };
+
+    public static readonly ServiceOption<string> StickyCookie = new(
+        "swarmnet.domain.sticky-cookie",
+        new OptionType<string>("name", text => IsToken(text) ? new(text) : new("", "a cookie name")) { Empty = "" })
+    {
+        Flag = "--domain-sticky-cookie",
+        Help = "Name of a cookie that keeps each browser on one task; an empty value removes it",
+    };
+
+    internal static ServiceOption[] All =>
+    [
+        Domains, Port, Tls, Certificates, HttpsRedirect, Redirects, StripPrefix, Headers, BasicAuth, AllowedClients,
+        StickyCookie,
+    ];
+
+    /// <returns>the range in CIDR notation, or null if the text is neither an address nor a range</returns>
+    public static string? ParseCidr(string text) =>
+        // IPAddress also accepts short forms, such as 10.1 for 10.0.0.1.
+        !text.Contains(':') && text.Count('.') != 3 ? null
+        : IPNetwork.TryParse(text, out var range) ? range.ToString()
+        : IPAddress.TryParse(text, out var address) && !text.Contains('[')
+            ? new IPNetwork(address, address.GetAddressBytes().Length * 8).ToString()
+            : null;
+
+    private static HttpRoute? ParseDomain(string text)
+    {
+        var (port, equals) = (0, text.LastIndexOf('='));
+        if (equals >= 0 && (port = ParsePort(text[(equals + 1)..])) == 0)
+            return null;
+        var parts = (equals < 0 ? text : text[..equals]).TrimEnd('/').Split('/');
+        return DomainName.Parse(parts[0]) is { } host && parts[1..].All(IsSegment)
+            ? new HttpRoute { Host = host, Path = string.Concat(parts[1..].Select(part => $"/{part}")), Port = port }
+            : null;
+
+        static bool IsSegment(string segment) => segment is not ("" or "." or "..")
+            && segment.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_' or '~' or '@' or '+' or ':');
+    }
+
+    private static HttpRoute? ParseRedirect(string text) => text.Split('=').Select(DomainName.Parse).ToArray() switch
+    {
+        [{ } host] => new HttpRoute { Host = host },
+        [{ } host, { } target] when host != target && !DomainName.IsWildcard(target) =>
+            new HttpRoute { Host = host, RedirectTo = target },
+        _ => null,
+    };
+
+    private static ResponseHeader? ParseHeader(string text) =>
+        text.Split(':', 2, StringSplitOptions.TrimEntries) is [var name, var value] && IsToken(name)
+        && value.All(c => c is >= ' ' and <= '~')
+        && name.ToLowerInvariant() is not ("connection" or "content-length" or "transfer-encoding" or "upgrade")
+            ? new ResponseHeader { Name = name, Value = value }
+            : null;
+
+    private static bool IsToken(string text) =>
+        text.Length is > 0 and <= 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c));
+
+    private static string? NonEmpty(string text) => text.Length > 0 ? text : null;
+}
