@@ -2,15 +2,17 @@ using System.CommandLine;
 using Orchestrator.Cli;
 using Orchestrator.Hosting;
 using Orchestrator.Networking.HelperProcess;
+using Orchestrator.Proxy;
 using Orchestrator.Runtime.Processes;
 
-// A task's supervisor and the network's helper are the same binary: they must start fast and small, so nothing else is
-// touched on their way.
+// Task supervisors, the network helper and the proxy are this binary too. They must start fast and stay small, so they
+// bypass the command-line parser.
 return args switch
 {
     ["task-shim", var directory] => Shim.Run(directory),
     [AccessHelper.Command, var directory] => await AccessHelper.RunAsync(directory),
     [HelperOptions.Command, .. var arguments] => await NetworkHelperProgram.RunAsync(arguments),
+    [ProxyOptions.Command, .. var arguments] => await ProxyProgram.RunAsync(arguments),
     _ => await CliApplication.RunAsync(args, HostCommands(), OfflineDoctor.RunAsync, CancellationToken.None),
 };
 

@@ -23,6 +23,7 @@ public sealed class ArchitectureTests
         ["Orchestration"] = ["Scheduling", "Allocation", "Store", "Model", "Registries", "Serialization", "Primitives"],
         ["Runtime"] = ["Model", "Registries", "Primitives"],
         ["Networking"] = ["Model", "Serialization", "Primitives"],
+        ["Proxy"] = ["Model", "Serialization", "Primitives"],
         ["Security"] = ["Model", "Primitives"],
         ["Consensus"] = ["Serialization", "Security", "Primitives"],
         ["Managers"] = ["Store", "Model", "Consensus", "Security", "Serialization", "Primitives"],

@@ -8,13 +8,13 @@ public sealed class OwnershipTests
     private static readonly string[] FileOwners =
     [
         "Consensus", "Agents", "Security", "Hosting", "Configuration", "Infrastructure", "Diagnostics", "NodeMembership", "Runtime",
-        "Networking", "Cli", "Primitives",
+        "Networking", "Cli", "Primitives", "Proxy",
     ];
 
     private static readonly Dictionary<string, string[]> Owners = new()
     {
         ["Console"] = ["Cli", "Program", "Hosting"],
-        ["Environment"] = ["Cli", "Program", "Hosting", "Infrastructure", "Roles", "Runtime", "Networking"],
+        ["Environment"] = ["Cli", "Program", "Hosting", "Infrastructure", "Roles", "Runtime", "Networking", "Proxy"],
         ["File"] = FileOwners,
         ["Directory"] = FileOwners,
         ["Process"] = ["Runtime", "Networking", "Hosting", "Cli"],

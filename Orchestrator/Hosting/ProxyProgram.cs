@@ -1,0 +1,107 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using Orchestrator.Model;
+using Orchestrator.Proxy;
+using Orchestrator.Proxy.Connections;
+using Orchestrator.Proxy.Reporting;
+using Orchestrator.Runtime.Processes;
+using Orchestrator.Serialization;
+
+namespace Orchestrator.Hosting;
+
+/// <summary>The process of a <see cref="ProxyServer"/>. It gives up root before it accepts a connection.</summary>
+internal static partial class ProxyProgram
+{
+    private const int SignalTerm = 15;
+    private const nint DefaultAction = 0;
+
+    /// <returns>the exit code</returns>
+    internal static async Task<int> RunAsync(string[] arguments)
+    {
+        try
+        {
+            var options = ProxyOptions.Parse(arguments);
+            if (options.Detaches)
+            {
+                ShimProcess.Detach();
+                _ = Native.Signal(SignalTerm, DefaultAction);
+            }
+            await ServeAsync(options, TimeProvider.System);
+            return 0;
+        }
+        catch (Exception e)
+        {
+            await Console.Error.WriteLineAsync(e.Message);
+            return 1;
+        }
+    }
+
+    private static async Task ServeAsync(ProxyOptions options, TimeProvider time)
+    {
+        var terminated = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
+        {
+            context.Cancel = true;
+            terminated.TrySetResult();
+        });
+
+        // The daemon writes the file and then sends it to every socket, so this order misses no configuration.
+        var pid = Environment.ProcessId;
+        using var control = new ControlSocket(Path.Combine(options.RuntimeDirectory, ProxyFiles.Socket(pid)));
+        var state = new ProxyState($"{pid}-{time.GetUtcNow().ToUnixTimeMilliseconds()}", time);
+        state.Apply(RecordSerializer.Deserialize<ProxyConfig>(
+            await File.ReadAllBytesAsync(Path.Combine(options.RuntimeDirectory, ProxyFiles.Config))));
+        ImmutableArray<(ListenerKind, Socket)> listeners =
+            [.. options.Listeners.Select(listener => (listener.Kind, ProxySockets.Bind(listener)))];
+        await using var server = new ProxyServer(listeners, state, new ProxyLimits(), time);
+        var log = OpenAccessLog(options, time);
+        if (options.User is { } user && (SetGroups(0, 0) != 0 || SetGroupId(user) != 0 || SetUserId(user) != 0))
+            throw new IOException($"cannot change to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
+        await server.StartAsync(log);
+        if (options.Detaches)
+            ShimProcess.Silence();
+
+        using var ended = new CancellationTokenSource();
+        Task[] loops = [control.RunAsync(server.Respond, time, ended.Token), .. log is null ? [] : new[] { log.RunAsync() }];
+        await Task.WhenAny([terminated.Task, .. loops]);
+        await server.DrainAsync();
+        await ended.CancelAsync();
+        log?.Complete();
+        await Task.WhenAll(loops);
+    }
+
+    /// <returns>null if there is to be no log, or if the disk refuses it: requests matter more</returns>
+    private static AccessLogWriter? OpenAccessLog(ProxyOptions options, TimeProvider time)
+    {
+        if (options.AccessLogDirectory is not { Length: > 0 } directory)
+            return null;
+        try
+        {
+            Directory.CreateDirectory(
+                directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            if (options.User is { } user && ChangeOwner(directory, user, user) != 0)
+                return null;
+
+            // Only root may traverse the directories above it.
+            Directory.SetCurrentDirectory(directory);
+            return new AccessLogWriter("/proc/self/cwd", time);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    // The C library applies these three to all threads.
+    [LibraryImport("libc", EntryPoint = "setgroups", SetLastError = true)]
+    private static partial int SetGroups(nuint count, nint groups);
+
+    [LibraryImport("libc", EntryPoint = "setgid", SetLastError = true)]
+    private static partial int SetGroupId(uint id);
+
+    [LibraryImport("libc", EntryPoint = "setuid", SetLastError = true)]
+    private static partial int SetUserId(uint id);
+
+    [LibraryImport("libc", EntryPoint = "chown", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int ChangeOwner(string path, uint user, uint group);
+}

@@ -1,0 +1,77 @@
+using System.Buffers;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Model;
+using Orchestrator.Proxy.Connections;
+using Orchestrator.Proxy.Matching;
+
+namespace Orchestrator.Proxy;
+
+/// <summary>Routes a request for a domain, and applies the route's redirects and access rules.</summary>
+internal static class GatewayRequests
+{
+    private const string ChallengePath = "/.well-known/acme-challenge/";
+
+    private static readonly SearchValues<char> TokenCharacters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
+
+    /// <returns>null if the request is to be forwarded</returns>
+    public static ValueTask<LocalReply?> AdmitAsync(Exchange exchange, ProxyTable table)
+    {
+        var reply = Admit(exchange, table);
+        return reply is null && exchange.Route!.Logins is { } logins ? logins.AuthenticateAsync(exchange) : new(reply);
+    }
+
+    private static LocalReply? Admit(Exchange exchange, ProxyTable table)
+    {
+        var headers = exchange.Http.Request.Headers;
+        var host = HostTable<PathTable>.NameOf(headers.Host.ToString());
+        var target = exchange.Target;
+        var isChallenge = target.StartsWith(ChallengePath, StringComparison.Ordinal);
+        if (isChallenge && ChallengeResponse(table, host, target[ChallengePath.Length..]) is { } response)
+            return response;
+        var (route, hasDotSegment) = table.Match(host, target);
+        if (route is null)
+            return hasDotSegment ? LocalReply.DotSegment : LocalReply.NoRoute;
+        (exchange.Route, exchange.Upstream) = (route, route.Upstream);
+        if (table.TrustedProxies.Contains(exchange.Connection.Peer.Address))
+            TrustProxy(exchange, headers, table.TrustedProxies);
+
+        // A task may answer the challenges of a name whose certificate it obtains itself.
+        var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None && !isChallenge;
+        if (route.Spec.RedirectTo.Length > 0)
+            return LocalReply.Redirect(
+                $"{(wantsHttps || exchange.IsHttps ? "https" : "http")}://{route.Spec.RedirectTo}{target}");
+        if (wantsHttps && !exchange.IsHttps)
+            return LocalReply.Redirect($"https://{host}{target}");
+        if (route.AllowedClients?.Contains(exchange.Client.Address) == false)
+            return LocalReply.Forbidden;
+        if (route.StripsPrefix)
+            exchange.ForwardedTarget = RequestPath.WithoutSegments(target, route.Spec.Path.Count('/'));
+        return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
+    }
+
+    /// <summary>The response depends only on the account key, so every node can give it for any order.</summary>
+    private static LocalReply? ChallengeResponse(ProxyTable table, ReadOnlySpan<char> host, string token) =>
+        table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true }
+        && token.Length is > 0 and <= 256 && !token.AsSpan().ContainsAnyExcept(TokenCharacters)
+            ? new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}")
+            : null;
+
+    /// <summary>The client is the last address that a trusted proxy added; earlier ones may be forged.</summary>
+    private static void TrustProxy(Exchange exchange, IHeaderDictionary headers, AddressRanges trusted)
+    {
+        exchange.IsFromTrustedProxy = true;
+        var hops = headers[ForwardingHeaders.For].ToString().AsSpan();
+        while (!hops.IsEmpty && trusted.Contains(exchange.Client.Address))
+        {
+            var comma = hops.LastIndexOf(',');
+            if (ClientAddress.Parse(hops[(comma + 1)..].Trim()) is not { } hop)
+                break;
+            exchange.Client = hop;
+            hops = hops[..Math.Max(comma, 0)];
+        }
+        if (headers[ForwardingHeaders.Proto].ToString() is { Length: > 0 } scheme)
+            exchange.IsHttps = scheme.StartsWith("https", StringComparison.OrdinalIgnoreCase)
+                || scheme.StartsWith("wss", StringComparison.OrdinalIgnoreCase);
+    }
+}

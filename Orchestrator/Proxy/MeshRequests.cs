@@ -1,0 +1,34 @@
+using Orchestrator.Model;
+using Orchestrator.Proxy.Matching;
+
+namespace Orchestrator.Proxy;
+
+/// <summary>Routes a call between services by the address that the caller dialled, never by its Host header.</summary>
+internal static class MeshRequests
+{
+    /// <returns>null if the request is to be forwarded</returns>
+    public static LocalReply? Admit(Exchange exchange, ProxyTable table)
+    {
+        // The port is not checked: a connection stays here after its port has left the mesh.
+        var destination = exchange.Connection.Destination!;
+        if (table.ByVirtualAddress.GetValueOrDefault(destination.Address) is not { } upstream)
+            return LocalReply.NoTask with { Closes = true };
+        var caller = table.Callers.GetValueOrDefault(exchange.Client.Address);
+        (exchange.Upstream, exchange.Caller) = (upstream, caller);
+
+        // The kernel of the task's node admits every proxy, so the allow-list must be enforced here.
+        return IsAllowed(upstream.Service.Policy, caller, destination.Port)
+            ? upstream.LimitRate(caller?.Service.Value ?? exchange.Client.Key, exchange.BeganAt)
+            : LocalReply.Forbidden;
+    }
+
+    private static bool IsAllowed(NetworkPolicy? policy, ProxyCaller? caller, int port)
+    {
+        if (policy is not { RestrictsCallers: true })
+            return true;
+        foreach (var allowed in policy.AllowFrom)
+            if (allowed.Service == caller?.Service && (allowed.Port == 0 || allowed.Port == port))
+                return true;
+        return false;
+    }
+}

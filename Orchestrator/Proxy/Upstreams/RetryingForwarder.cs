@@ -1,0 +1,120 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Orchestrator.Proxy.Upstreams;
+
+/// <summary>Forwards a request of the gateway or the mesh under its service's timeout, retry and breaker policy.</summary>
+internal sealed class RetryingForwarder(IHttpForwarder forwarder)
+{
+    /// <summary>A client that gives up after this time has met a hanging task before the timeout did.</summary>
+    private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(1);
+
+    private static readonly ForwarderRequestConfig Http1 = ConfigFor(HttpVersion.Version11);
+    private static readonly ForwarderRequestConfig Http2 = ConfigFor(HttpVersion.Version20);
+
+    /// <returns>null if a task's response was sent, or has begun</returns>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<LocalReply?> ForwardAsync(Exchange exchange)
+    {
+        var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
+        if (!upstream.TryEnter())
+            return LocalReply.Overloaded;
+        try
+        {
+            upstream.Budget.CountRequest();
+            var backend = attempt.Begin();
+
+            // In the mesh, a caller that speaks HTTP/2 knows that the tasks do.
+            var isHttp2 = attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(http.Request.Protocol));
+            var reply = LocalReply.NoTask;
+            while (backend is not null)
+            {
+                attempt.Start(backend);
+                ForwarderError? error = null;
+                try
+                {
+                    // A gRPC stream may be silent for long, and its client has its own deadline.
+                    if (backend.Enter() is { } client)
+                        error = await forwarder.SendAsync(
+                            http, backend.OriginOf(exchange.Port > 0 ? exchange.Port : backend.Spec.HttpPort), client,
+                            isHttp2 ? Http2 : Http1, attempt,
+                            attempt.IsGrpc ? default : attempt.Deadline.Start(upstream.Service.Http.Policy.Timeout));
+                }
+                finally
+                {
+                    attempt.Deadline.Stop();
+                    backend.Leave();
+                }
+                reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
+                Record(exchange, backend, reply);
+                if (http.Response.HasStarted || (reply is null && attempt.Next is null))
+                    return EndResponse(exchange, reply);
+                backend = attempt.Next ?? (reply!.Status >= StatusCodes.Status500InternalServerError
+                    ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed)
+                    : null);
+                http.Response.Clear();
+            }
+            return reply;
+        }
+        finally
+        {
+            upstream.Leave();
+        }
+    }
+
+    /// <summary>Without an activity timeout, which would close idle WebSockets and event streams.</summary>
+    private static ForwarderRequestConfig ConfigFor(Version version) => new()
+    {
+        Version = version,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        ActivityTimeout = Timeout.InfiniteTimeSpan,
+    };
+
+    /// <returns>null if nothing has failed</returns>
+    private static LocalReply? ReplyFor(ForwarderError error, Exchange exchange)
+    {
+        // Either side may end a WebSocket by closing its connection.
+        if (error is ForwarderError.None or (>= ForwarderError.UpgradeRequestCanceled
+            and <= ForwarderError.UpgradeResponseDestination))
+            return null;
+        if (!exchange.Attempt.IsGrpc && exchange.Attempt.Deadline is { HasExpired: true } deadline)
+            return deadline.WaitsForClient ? LocalReply.BodyTimeout : LocalReply.Timeout;
+        return error switch
+        {
+            ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled
+                or ForwarderError.ResponseBodyClient => LocalReply.ClientLeft,
+            ForwarderError.RequestBodyClient => LocalReply.InvalidBody,
+            ForwarderError.RequestCreation => LocalReply.InvalidTarget,
+            ForwarderError.Request when exchange.Http.GetForwarderErrorFeature()?.Exception
+                is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                or ObjectDisposedException => LocalReply.ConnectFailed,
+            _ => LocalReply.InvalidResponse,
+        };
+    }
+
+    /// <summary>An attempt that the client has spoiled says nothing about the task.</summary>
+    private static void Record(Exchange exchange, Backend backend, LocalReply? reply)
+    {
+        var upstream = exchange.Upstream!;
+        var hasFailed = exchange.Attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError
+            || (reply == LocalReply.ClientLeft && exchange is { Status: 0, Attempt.IsRepeatable: true }
+                && exchange.Attempt.Duration >= AbandonedAfter);
+        if (hasFailed)
+            upstream.Pool.RecordFailure(
+                backend, upstream.Service.Http.Policy, reply == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());
+        else if (exchange.Status != 0)
+            backend.Breaker.Succeed();
+        else
+            return;
+        upstream.Counters.CountAttempt(backend.Spec.Revision, hasFailed);
+    }
+
+    private static LocalReply? EndResponse(Exchange exchange, LocalReply? reply)
+    {
+        if (reply?.Status >= StatusCodes.Status500InternalServerError)
+            exchange.Fail(reply.Status, "the task's response was cut short");
+        return null;
+    }
+}

@@ -1,0 +1,67 @@
+using System.Net;
+using Orchestrator.Model;
+using Orchestrator.Proxy.Authentication;
+using Orchestrator.Proxy.Reporting;
+
+namespace Orchestrator.Proxy.Upstreams;
+
+/// <summary>A service, with the state that outlives changes of the configuration. Gateway and mesh share it.</summary>
+internal sealed class Upstream(ProxyService service, TimeProvider time)
+{
+    private volatile ProxyService _service = service;
+    private volatile BackendPool _pool = BackendPool.Empty;
+    private volatile ClientRates? _rates;
+    private int _active;
+
+    public ProxyService Service => _service;
+
+    public BackendPool Pool => _pool;
+
+    public RetryBudget Budget { get; } = new();
+
+    public UpstreamCounters Counters { get; } = new(service.Id);
+
+    public BasicLogins? Logins { get; private set; }
+
+    /// <param name="source">see <see cref="ProxyConfig.SourceAddress"/></param>
+    public void Update(ProxyService next, IPAddress? source)
+    {
+        var (policy, file) = (next.Http.Policy, next.Http.Gateway.BasicAuth);
+        if (_rates?.Rate != (policy.RateLimit, policy.RatePeriod))
+            _rates = policy.RateLimit > 0 ? new ClientRates(policy.RateLimit, policy.RatePeriod, time) : null;
+        if (Logins?.Text != file)
+            Logins = file is null ? null : new BasicLogins(file);
+        var before = _pool;
+        _service = next;
+        _pool = new BackendPool(
+            [
+                .. next.Tasks.Select(task => before.Find(task, source)
+                    ?? new Backend(task.Id, IPAddress.Parse(task.Address), source, time)),
+            ],
+            next, time.GetTimestamp());
+        before.CloseExcept(_pool);
+    }
+
+    public void Close()
+    {
+        var before = _pool;
+        _pool = BackendPool.Empty;
+        before.CloseExcept(_pool);
+    }
+
+    /// <returns>null if the request is within the limit</returns>
+    public LocalReply? LimitRate(string client, long now) =>
+        _rates?.Take(client, now) is { } wait ? LocalReply.RateLimited(wait) : null;
+
+    /// <summary>A successful call must be followed by <see cref="Leave"/>.</summary>
+    public bool TryEnter()
+    {
+        var max = _service.Http.Policy.MaxRequests;
+        if (Interlocked.Increment(ref _active) <= max || max == 0)
+            return true;
+        Leave();
+        return false;
+    }
+
+    public void Leave() => Interlocked.Decrement(ref _active);
+}
