@@ -1,6 +1,6 @@
 namespace Orchestrator.Primitives.Tunnels;
 
-/// <summary>The members that every blocking stream without seeking shares.</summary>
+/// <summary>The members that every stream without seeking shares.</summary>
 internal abstract class ForwardStream : Stream
 {
     public override bool CanRead => true;

@@ -47,7 +47,7 @@ internal static class ProxySockets
                 socket.Bind(new IPEndPoint(source, 0));
             }
             await socket.ConnectAsync(task, ct);
-            return new NetworkStream(socket, ownsSocket: true);
+            return new TaskConnection(socket);
         }
         catch
         {

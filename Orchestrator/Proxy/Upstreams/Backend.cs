@@ -67,7 +67,7 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
         return origin.Item2;
     }
 
-    private HttpMessageInvoker CreateClient() => new(new SocketsHttpHandler
+    private TaskHttpClient CreateClient() => new(new SocketsHttpHandler
     {
         UseProxy = false,
         UseCookies = false,

@@ -1,0 +1,231 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.WebSockets;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Orchestrator.Model;
+using Orchestrator.Proxy;
+using Orchestrator.Tests.Builders;
+using static Orchestrator.Tests.Proxy.ProxyRig;
+
+namespace Orchestrator.Tests.Proxy;
+
+/// <summary>Requests and responses pass unchanged, in every protocol.</summary>
+internal sealed class ProxyProtocolsTests
+{
+    [Test]
+    public async Task The_target_keeps_its_spelling_and_may_be_long()
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.ServeAsync();
+        string[] targets = ["/a%2Fb/c%252Fd", "/a/../b//c?x=%20+y&&z=[|]", "/?", $"/{new string('x', 20_000)}"];
+        foreach (var target in targets)
+            await rig.RawGetAsync(target);
+        Assert.That(task.Requests.Select(request => request.Target), Is.EqualTo(targets));
+    }
+
+    [Test]
+    public async Task Bytes_outside_ASCII_pass_in_headers_in_both_directions()
+    {
+        await using var rig = await StartAsync();
+        var bytes = Encoding.Latin1.GetString("naïve-日本"u8);
+        var task = await rig.ServeAsync(http =>
+        {
+            http.Response.Headers.ContentDisposition = $"attachment; filename={bytes}";
+            http.Response.Headers.Location = $"/{bytes}";
+            return Task.CompletedTask;
+        });
+        Assert.That(await rig.RawGetAsync("/", $"Cookie: a={bytes}\r\n"), Does.Contain($"filename={bytes}\r\n").And.Contain($"Location: /{bytes}\r\n"));
+        Assert.That(task.Headers["Cookie"], Is.EqualTo($"a={bytes}"));
+    }
+
+    [TestCase("http", "1.1")]
+    [TestCase("https", "2.0")]
+    public async Task An_upload_may_be_large_and_take_longer_than_the_timeout(string scheme, string version)
+    {
+        await using var rig = await StartAsync();
+        long received = 0;
+        var task = await rig.TaskAsync("shop.1", async http =>
+        {
+            var buffer = new byte[64 * 1024];
+            while (await http.Request.Body.ReadAsync(buffer) is > 0 and var count)
+                Interlocked.Add(ref received, count);
+            await http.Response.WriteAsync($"{received}");
+        });
+        rig.Apply(new ProxyConfig { Services = [Service("shop", task.Spec)], Certificates = [Certificate(Host)] });
+        var body = new Pipe();
+        using var request = Streaming($"{scheme}://{Host}/", version, body, "application/octet-stream");
+        var sending = rig.Client.SendAsync(request);
+        for (var part = 1; part <= 4; part++)
+        {
+            await body.Writer.WriteAsync(new byte[10_000_000]);
+            await Eventually.True("the part", () => Interlocked.Read(ref received) == part * 10_000_000L);
+            await rig.Time.UntilTimerAsync(TimeSpan.FromSeconds(60));
+            rig.Time.Advance(TimeSpan.FromSeconds(50));
+        }
+        await body.Writer.CompleteAsync();
+        using var response = await sending;
+        Assert.That(await response.Content.ReadAsStringAsync(), Is.EqualTo("40000000"));
+    }
+
+    [Test]
+    public async Task The_response_of_a_task_that_refuses_an_upload_and_closes_reaches_the_client()
+    {
+        await using var rig = await StartAsync();
+        using var listener = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        rig.Apply(Service("shop", TaskAt("shop.1", ((IPEndPoint)listener.LocalEndpoint).Port)));
+        var upload = rig.SendAsync("/", "POST", new string('x', 20_000_000));
+        using (var connection = await listener.AcceptSocketAsync())
+        {
+            await connection.ReceiveAsync(new byte[100]);
+            await connection.SendAsync("HTTP/1.1 413 Content Too Large\r\nContent-Length: 9\r\n\r\ntoo large"u8.ToArray());
+        }
+        Assert.That(await upload, Is.EqualTo("413 too large"));
+    }
+
+    [Test]
+    public async Task An_event_stream_sends_its_headers_at_once_and_may_be_idle()
+    {
+        await using var rig = await StartAsync();
+        var next = new TaskCompletionSource();
+        await rig.ServeAsync(async http =>
+        {
+            http.Response.ContentType = "text/event-stream; charset=utf-8";
+            await http.Response.Body.FlushAsync();
+            await next.Task;
+            await http.Response.WriteAsync("data: 1\n\n");
+            await TestTask.HangAsync(http);
+        });
+        using var events = new StreamReader(await rig.Client.GetStreamAsync("/"));
+        rig.Time.Advance(TimeSpan.FromDays(1));
+        next.SetResult();
+        Assert.That(await events.ReadLineAsync(), Is.EqualTo("data: 1"));
+    }
+
+    [TestCase("ws", "1.1")]
+    [TestCase("wss", "1.1")]
+    [TestCase("wss", "2.0")]
+    public async Task A_WebSocket_survives_idle_time_and_a_new_configuration(string scheme, string version)
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.TaskAsync("shop.1", EchoWebSocketAsync);
+        rig.Apply(new ProxyConfig { Services = [Service("shop", task.Spec)], Certificates = [Certificate(Host)] });
+        using var socket = new ClientWebSocket();
+        (socket.Options.HttpVersion, socket.Options.HttpVersionPolicy) = (new Version(version), HttpVersionPolicy.RequestVersionExact);
+        await socket.ConnectAsync(new Uri($"{scheme}://{Host}/"), rig.Client, default);
+        await AssertEchoAsync(socket);
+        rig.Time.Advance(TimeSpan.FromDays(1));
+        rig.Apply(Service("shop"));
+        await AssertEchoAsync(socket);
+    }
+
+    [TestCase("http://shop.test")]
+    [TestCase("https://shop.test")]
+    [TestCase("http://mesh")]
+    public async Task A_gRPC_call_is_duplex_and_ends_with_its_trailers(string origin)
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.TaskAsync(
+            "shop.1",
+            async http =>
+            {
+                await http.Response.Body.FlushAsync();
+                await http.Request.Body.CopyToAsync(http.Response.Body);
+                http.Response.AppendTrailer("grpc-status", "13");
+            },
+            HttpProtocols.Http2, new IPEndPoint(IPAddress.Parse("127.0.0.9"), rig.PortOf(ListenerKind.Mesh)));
+        rig.Apply(new ProxyConfig
+        {
+            Services = [Service("shop", task.Spec) with { VirtualAddresses = ["127.0.0.1"] }], Certificates = [Certificate(Host)],
+        });
+        var body = new Pipe();
+        using var request = Streaming($"{origin}/Echo/Chat", "2.0", body, "application/grpc+proto");
+        request.Headers.Add("TE", "trailers");
+        using var response = await rig.Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        using var replies = new StreamReader(await response.Content.ReadAsStreamAsync());
+        foreach (var message in new[] { "one", "two" })
+        {
+            await body.Writer.WriteAsync(Encoding.ASCII.GetBytes($"{message}\n"));
+            Assert.That(await replies.ReadLineAsync().WaitAsync(Eventually.Patience), Is.EqualTo(message));
+            rig.Time.Advance(TimeSpan.FromHours(1));
+        }
+        await body.Writer.CompleteAsync();
+        await replies.ReadToEndAsync().WaitAsync(Eventually.Patience);
+        Assert.That(response.TrailingHeaders.GetValues("grpc-status"), Is.EqualTo(new[] { "13" }));
+        Assert.That(task.Headers["TE"], Is.EqualTo("trailers"));
+        await Eventually.True("a counted server error", () => rig.Report is { Requests: [{ Statuses: [0, 0, 0, 0, 1] }], Attempts: [{ Failures: 1 }] });
+    }
+
+    [Test]
+    public async Task Cleartext_HTTP2_reaches_an_HTTP1_task_and_does_not_count_as_HTTPS()
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.ServeAsync();
+        (rig.Client.DefaultRequestVersion, rig.Client.DefaultVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
+        Assert.That(await rig.Client.GetStringAsync("/"), Is.EqualTo("shop.1"));
+        Assert.That((task.Requests.Single().Protocol, task.Headers["X-Forwarded-Proto"]), Is.EqualTo(("HTTP/1.1", "http")));
+    }
+
+    [Test]
+    public async Task A_response_that_the_task_cuts_short_is_not_completed_for_the_client()
+    {
+        await using var rig = await StartAsync();
+        var crash = new TaskCompletionSource();
+        await rig.ServeAsync(async http =>
+        {
+            await http.Response.WriteAsync("part\n");
+            await crash.Task;
+            http.Abort();
+        });
+        using var body = new StreamReader(await rig.Client.GetStreamAsync("/"));
+        await body.ReadLineAsync();
+        crash.SetResult();
+        await Assert.ThatAsync(body.ReadToEndAsync, Throws.InstanceOf<IOException>());
+        await Eventually.True("a counted server error", () => rig.Report.Requests is [{ Statuses: [0, 0, 0, 0, 1] }]);
+    }
+
+    internal static async Task EchoWebSocketAsync(HttpContext http)
+    {
+        if (!http.WebSockets.IsWebSocketRequest)
+            return;
+        using var socket = await http.WebSockets.AcceptWebSocketAsync();
+        var buffer = new byte[16];
+        while (await socket.ReceiveAsync(buffer, default) is { CloseStatus: null } message)
+            await socket.SendAsync(buffer.AsMemory(0, message.Count), WebSocketMessageType.Text, true, default);
+    }
+
+    internal static async Task AssertEchoAsync(WebSocket socket)
+    {
+        var reply = new byte[4];
+        await socket.SendAsync("ping"u8.ToArray(), WebSocketMessageType.Text, true, default);
+        await socket.ReceiveAsync(reply, default).WaitAsync(Eventually.Patience);
+        Assert.That(Encoding.ASCII.GetString(reply), Is.EqualTo("ping"));
+    }
+
+    private static HttpRequestMessage Streaming(string url, string version, Pipe body, string type) => new(HttpMethod.Post, url)
+    {
+        Version = new Version(version),
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        Content = new FlushedContent(body.Reader) { Headers = { ContentType = new(type) } },
+    };
+
+    private sealed class FlushedContent(PipeReader body) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            for (var isLast = false; !isLast;)
+            {
+                await stream.FlushAsync();
+                var read = await body.ReadAsync();
+                foreach (var part in read.Buffer)
+                    await stream.WriteAsync(part);
+                body.AdvanceTo(read.Buffer.End);
+                isLast = read.IsCompleted;
+            }
+        }
+
+        protected override bool TryComputeLength(out long length) => (length = 0) > 0;
+    }
+}
