@@ -26,7 +26,7 @@ internal sealed record DataPaths(string Root)
     public ImmutableArray<string> SecretFiles =>
     [
         Path.Combine(Log, "keys"), Path.Combine(Root, "certificates", "node.key"), Path.Combine(Agent, "assignments"),
-        Path.Combine(Networks, "wireguard"), WebCertificate,
+        Path.Combine(Networks, "wireguard"), Path.Combine(Networks, "view"), WebCertificate,
     ];
 
     public static string Create(string path)

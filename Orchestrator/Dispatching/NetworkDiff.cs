@@ -31,6 +31,9 @@ internal static class NetworkDiff
             networks.Add(new(network.Value, RowOf(told, network), RowOf(now, network)));
         var nodes = new Rows<RoutedNode>();
         nodes.AddRange(MapDifference.Between(told.Routes.Nodes, now.Routes.Nodes));
+        var (old, gateway) = (told.Routes.Gateway, now.Routes.Gateway);
+        var certificates = new Rows<ServedCertificate>();
+        certificates.AddRange(MapDifference.Between(old.Certificates, gateway.Certificates));
         return new NetworkSet
         {
             DataPort = now.Routes.DataPort,
@@ -43,8 +46,20 @@ internal static class NetworkDiff
             GoneNetworks = [.. networks.Gone.Select(network => network.Id)],
             GoneServices = [.. services.Gone.Select(service => service.Id)],
             GoneTasks = [.. tasks.Gone.Select(task => task.Id)],
+            Proxy = ReferenceEquals(old.Settings, gateway.Settings) ? null : gateway.Settings ?? new ProxySettings(),
+            Certificates = certificates.Put,
+            GoneCertificates = [.. certificates.Gone.Select(certificate => certificate.Host)],
         };
     }
+
+    /// <summary>For an agent without a proxy, which would store the private keys and passwords unsealed.</summary>
+    public static NetworkSet WithoutGateway(NetworkSet set) => set with
+    {
+        Services = [.. set.Services.Select(service => service.Http is null ? service : service with { Http = null })],
+        Proxy = null,
+        Certificates = [],
+        GoneCertificates = [],
+    };
 
     /// <summary>And those on networks that the node has joined or left.</summary>
     private static IEnumerable<MapChange<ServiceRoutes>> ChangedServices(ToldRoutes told, ToldRoutes now)

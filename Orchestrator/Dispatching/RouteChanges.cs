@@ -41,6 +41,8 @@ internal sealed class RouteChanges
     /// <summary>Nodes whose tasks may be on other networks than before.</summary>
     public IReadOnlyCollection<string> Hosts => _hosts;
 
+    public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
+
     /// <summary>Others can send to what it has.</summary>
     public static bool IsReached(Node? node) => node is { Number: not 0, IsDown: false };
 

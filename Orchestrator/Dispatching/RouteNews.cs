@@ -16,7 +16,8 @@ internal sealed class RouteNews
         _after = after;
         // Containers are on attachable networks, which every node knows.
         _isForAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
-            || !ReferenceEquals(old.Networks, now.Networks) || !ReferenceEquals(old.Containers, now.Containers);
+            || !ReferenceEquals(old.Networks, now.Networks) || !ReferenceEquals(old.Containers, now.Containers)
+            || !ReferenceEquals(old.Gateway, now.Gateway);
         _services =
         [
             .. MapDifference.Between(old.Services, now.Services)

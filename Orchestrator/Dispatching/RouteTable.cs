@@ -41,6 +41,7 @@ internal sealed record RouteTable
     {
         var changes = new RouteChanges(State, state);
         var networks = Put(Routes.Networks, changes.Networks, id => RowOf(state.Network(new(id))));
+        changes.AddServices(Routes.Gateway.AffectedBy(State, state));
         var services = Put(Routes.Services, changes.Services, id => ServiceRoutes.Of(
             state, new(id), Routes.Services.GetValueOrDefault(id)));
         var routes = new Routes
@@ -50,6 +51,7 @@ internal sealed record RouteTable
             Networks = networks,
             Services = services,
             ServicesByNetwork = Index(services),
+            Gateway = Routes.Gateway.After(state, Routes.Services, services),
             Containers = Put(Routes.Containers, changes.Containers, id => RowOf(
                 state, state.Containers.GetValueOrDefault(id))),
         };

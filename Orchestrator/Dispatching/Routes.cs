@@ -27,11 +27,14 @@ internal sealed record Routes
     /// <summary>Containers that are no tasks.</summary>
     public SortedMap<RoutedTask> Containers { get; init; } = SortedMap<RoutedTask>.Empty;
 
+    public GatewayRoutes Gateway { get; init; } = GatewayRoutes.None;
+
     /// <summary>Services that every node with tasks on the network is told of.</summary>
     public IEnumerable<string> ServicesOn(NetworkId network) =>
         ServicesByNetwork.StartingWith($"{network.Value}/").Select(pair => pair.Value);
 
     public bool AreSameAs(Routes other) =>
         DataPort == other.DataPort && ReferenceEquals(Nodes, other.Nodes) && ReferenceEquals(Networks, other.Networks)
-        && ReferenceEquals(Services, other.Services) && ReferenceEquals(Containers, other.Containers);
+        && ReferenceEquals(Services, other.Services) && ReferenceEquals(Containers, other.Containers)
+        && ReferenceEquals(Gateway, other.Gateway);
 }

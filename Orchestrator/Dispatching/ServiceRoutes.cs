@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -22,7 +23,12 @@ internal sealed record ServiceRoutes
     /// <summary>Who is on one of them is told.</summary>
     public ImmutableArray<NetworkId> Networks { get; private init; } = [];
 
-    /// <summary>Every node passes on what comes to its published ports.</summary>
+    public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
+
+    /// <inheritdoc cref="GatewayRoutes.InputsOf"/>
+    public ImmutableArray<string> Inputs { get; private init; } = [];
+
+    /// <summary>Every node forwards the traffic for its published ports and domains.</summary>
     private bool IsPublished { get; init; }
 
     /// <param name="before">of an earlier state; rows that say the same stay the same objects</param>
@@ -31,7 +37,9 @@ internal sealed record ServiceRoutes
     {
         var service = state.Service(id);
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
-        var isPublished = service is { IngressPorts.IsEmpty: false };
+        var told = service is null ? null : RowOf(state, service);
+        var hasDomain = told?.Http is { Routes.IsEmpty: false };
+        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false };
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         foreach (var task in state.TasksOf(id).Values)
@@ -40,9 +48,9 @@ internal sealed record ServiceRoutes
                 continue;
             tasks.Add(row);
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
-            isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true;
+            isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
+                || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
         }
-        var told = service is null ? null : RowOf(state, service);
         networks.UnionWith(told?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
         if (told is null && tasks.Count == 0)
             return null;
@@ -52,6 +60,7 @@ internal sealed record ServiceRoutes
             Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsPublished = isPublished,
+            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, told?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
@@ -76,6 +85,7 @@ internal sealed record ServiceRoutes
                 Addresses = DefaultRouteFirst(state, task.Addresses),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
                 IsWanted = IsWanted(task),
+                Revision = task.Revision,
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
@@ -136,6 +146,7 @@ internal sealed record ServiceRoutes
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
+            Http = HttpServices.Of(state, service),
         };
     }
 
@@ -166,11 +177,13 @@ internal sealed record ServiceRoutes
 
     private static bool SaysSame(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
+        && one.HttpPort == other.HttpPort && one.Revision == other.Revision
         && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
         && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan());
 
     private bool IsSameAs(ServiceRoutes other) =>
         ReferenceEquals(Service, other.Service) && ReferenceEquals(Tasks, other.Tasks)
-        && IsPublished == other.IsPublished && Networks.AsSpan().SequenceEqual(other.Networks.AsSpan());
+        && IsPublished == other.IsPublished && Networks.AsSpan().SequenceEqual(other.Networks.AsSpan())
+        && Inputs.SequenceEqual(other.Inputs) && Certificates.SequenceEqual(other.Certificates);
 }

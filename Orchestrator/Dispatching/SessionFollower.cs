@@ -143,7 +143,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         if (Volatile.Read(ref _description).Networking is null
             || table.State.Node(session.Node) is not { Number: not 0 } self)
             return;
-        if (session.Networks.Next(table, self) is { } set)
+        var hasGateway = Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Gateway);
+        if (session.Networks.Next(table, self, hasGateway) is { } set)
             await session.Outbound.Writer.WriteAsync(set, ct);
         else
             context.Held.Acknowledge(session.Node, session.Networks.InForce);

@@ -32,14 +32,17 @@ internal sealed class SessionNetworks
     }
 
     /// <param name="self">the session's node</param>
+    /// <param name="hasGateway">its agent reports <see cref="AgentAbilities.Gateway"/></param>
     /// <returns>the next set to send; null when there is nothing to say</returns>
-    public NetworkSet? Next(RouteTable table, Node self)
+    public NetworkSet? Next(RouteTable table, Node self, bool hasGateway = true)
     {
         lock (_gate)
         {
             var next = new ToldRoutes(table.Routes, table.CarriedBy(self.Id));
             var isFirst = _number == 0;
             var set = NetworkDiff.Between(_view, next);
+            if (!hasGateway)
+                set = NetworkDiff.WithoutGateway(set);
             var says = isFirst || !set.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
             (_view, _version) = (next, table.Version);
             if (says)

@@ -28,7 +28,7 @@ public sealed record NetworkSet : ManagerMessage
     /// <summary>Networks that tasks of this node are on, and attachable ones.</summary>
     [Key(6)] public ImmutableArray<RoutedNetwork> Networks { get; init; } = [];
 
-    /// <summary>Services on these networks, and all that publish ports on every node.</summary>
+    /// <summary>Services on these networks, and all that have a domain or publish ports on every node.</summary>
     [Key(7)] public ImmutableArray<RoutedService> Services { get; init; } = [];
 
     /// <summary>Tasks of these services that have addresses, and containers that joined these networks.</summary>
@@ -42,8 +42,18 @@ public sealed record NetworkSet : ManagerMessage
 
     [Key(12)] public ImmutableArray<TaskId> GoneTasks { get; init; } = [];
 
+    /// <summary>Null if they have not changed. Like certificates, only for <see cref="AgentAbilities.Gateway"/>.
+    /// </summary>
+    [Key(13)] public ProxySettings? Proxy { get; init; }
+
+    [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
+
+    /// <summary>Their hosts.</summary>
+    [Key(15)] public ImmutableArray<string> GoneCertificates { get; init; } = [];
+
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
-        && GoneNodes.IsEmpty && GoneNetworks.IsEmpty && GoneServices.IsEmpty && GoneTasks.IsEmpty;
+        && GoneNodes.IsEmpty && GoneNetworks.IsEmpty && GoneServices.IsEmpty && GoneTasks.IsEmpty
+        && Proxy is null && Certificates.IsEmpty && GoneCertificates.IsEmpty;
 }
 
 /// <summary>A node as the others send to it.</summary>

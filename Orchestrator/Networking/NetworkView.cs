@@ -27,6 +27,12 @@ internal sealed record NetworkView
 
     internal ImmutableSortedDictionary<string, RoutedTask> Tasks { get; init; } = Ordinal<RoutedTask>();
 
+    internal ProxySettings? Proxy { get; init; }
+
+    /// <summary>By host.</summary>
+    internal ImmutableSortedDictionary<string, ServedCertificate> Certificates { get; init; } =
+        Ordinal<ServedCertificate>();
+
     /// <summary>Tasks that this node had, the last ones: others may not have heard yet that they are gone.</summary>
     internal ImmutableArray<RoutedTask> Former { get; init; } = [];
 
@@ -52,6 +58,9 @@ internal sealed record NetworkView
             Services = before.Services.RemoveRange(set.GoneServices.Select(id => id.Value))
                 .SetItems(set.Services.Select(service => KeyValuePair.Create(service.Id.Value, service))),
             Tasks = tasks,
+            Proxy = set.Proxy ?? before.Proxy,
+            Certificates = before.Certificates.RemoveRange(set.GoneCertificates)
+                .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
             Former = [.. Former.Concat(gone.Where(task => task.Node == set.Self)).TakeLast(MostFormer)],
         };
     }
@@ -67,6 +76,8 @@ internal sealed record NetworkView
         Networks = [.. Networks.Values],
         Services = [.. Services.Values],
         Tasks = [.. Tasks.Values],
+        Proxy = Proxy,
+        Certificates = [.. Certificates.Values],
     };
 
     private static ImmutableSortedDictionary<string, T> Ordinal<T>() =>

@@ -56,7 +56,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         (_settings, _time, _logger) = (settings, time, loggers.CreateLogger<NodeNetwork>());
         _programs = new NetworkPrograms(time);
         (_signal, _keep, _hurry) = (new Signal(time), new Signal(time), new Signal(time));
-        _saved = new ViewFile(Path.Combine(settings.Directory, "view"));
+        _saved = new ViewFile(settings);
         _namespaces = new ClientNamespaces(settings.NamesFile);
         _description = new NodeNetworking
         {

@@ -9,7 +9,7 @@ namespace Orchestrator.Networking;
 /// <param name="DataAddress">IP address for the traffic between nodes; empty: the one that the managers see</param>
 public sealed record NodeNetworkSettings(string DataDirectory, string Binary, string DataAddress)
 {
-    /// <summary>Reads the file of the WireGuard key, which autolock encrypts.</summary>
+    /// <summary>Reads a file with keys, which autolock encrypts.</summary>
     public Func<string, byte[]> ReadSecret { get; init; } = File.ReadAllBytes;
 
     public Action<string, byte[]> WriteSecret { get; init; } =

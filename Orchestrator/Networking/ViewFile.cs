@@ -1,15 +1,15 @@
 using Orchestrator.Model;
-using Orchestrator.Primitives;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Networking;
 
 /// <summary>
 /// What the managers said last, kept for a host that starts while no manager answers. Written now and then: it need not
-/// be the newest.
+/// be the newest. It holds the gateway's private keys, so autolock encrypts it.
 /// </summary>
-internal sealed class ViewFile(string path)
+internal sealed class ViewFile(NodeNetworkSettings settings)
 {
+    private readonly string _path = Path.Combine(settings.Directory, "view");
     private NetworkView? _saved;
 
     /// <returns>null when there is none that can be read</returns>
@@ -17,8 +17,8 @@ internal sealed class ViewFile(string path)
     {
         try
         {
-            return File.Exists(path)
-                ? NetworkView.Empty.With(RecordSerializer.Deserialize<NetworkSet>(File.ReadAllBytes(path)))
+            return File.Exists(_path)
+                ? NetworkView.Empty.With(RecordSerializer.Deserialize<NetworkSet>(settings.ReadSecret(_path)))
                 : null;
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
@@ -31,8 +31,8 @@ internal sealed class ViewFile(string path)
     {
         if (ReferenceEquals(view, _saved))
             return;
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        DurableFile.Replace(path, RecordSerializer.Serialize(view.Whole()));
+        Directory.CreateDirectory(settings.Directory);
+        settings.WriteSecret(_path, RecordSerializer.Serialize(view.Whole()));
         _saved = view;
     }
 }
