@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Allocation;
@@ -56,7 +57,7 @@ public static class ServiceClaims
         }
         var isIsolated = spec is { Namespace.Length: > 0, Template.Networks.IsEmpty: true }
             && !Dependencies.Of(spec).Any(dependency => dependency.Network);
-        return (publishes || isIsolated) && state.NetworksOf(spec).IsEmpty
+        return (publishes || isIsolated || GatewayOptions.ChangesNetworks(spec)) && state.NetworksOf(spec).IsEmpty
             ? "service needs ingress network, but no ingress network is present: "
                 + "swarmnet network create --driver overlay --ingress ingress"
             : null;

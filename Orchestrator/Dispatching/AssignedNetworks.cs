@@ -10,7 +10,7 @@ internal static class AssignedNetworks
     public static ImmutableArray<AssignedNetwork> Of(ServiceTask task, ServiceSpec spec, StateSnapshot state)
     {
         var named = spec.Template.Networks.Where(joined => !NodeNetworks.Has(joined.Network)).ToArray();
-        // It names none, and publishes ports: the network for these.
+        // It names none, and publishes ports or has a domain: the ingress network.
         var others = task.Addresses
             .Where(address => named.All(joined => joined.Network != address.Network.Value))
             .Select(address => new NetworkAttachment { Network = address.Network.Value });

@@ -111,6 +111,9 @@ public sealed record TaskStatus
     /// <summary>What its users should know though it is well: which image it got. Empty for nothing.</summary>
     [Key(6)] public string Notice { get; init; } = "";
 
+    /// <summary>Null unless the service has a domain without a declared port, and the node has found ports.</summary>
+    [Key(7)] public DetectedPorts? Detected { get; init; }
+
     /// <summary>
     /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
     /// </summary>

@@ -19,6 +19,13 @@ internal static class TemplateIdentity
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var wanted = Canonical(spec);
+        // Removing the last domain leaves the tasks on the ingress network until another change replaces them.
+        if (state.Service(service) is { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
+            && state.Revision(service, stored.TemplateRevision) is { } current
+            && GatewayOptions.ChangesNetworks(current.Spec)
+            && Canonical(current.Spec with { Labels = current.Spec.Labels.Remove(GatewayOptions.Domains.Label) })
+                .AsSpan().SequenceEqual(wanted))
+            return current;
         return state.RevisionsOf(service).FirstOrDefault(
             revision => Canonical(revision.Spec).AsSpan().SequenceEqual(wanted));
     }
@@ -39,11 +46,17 @@ internal static class TemplateIdentity
     public static byte[] Canonical(ServiceSpec spec) => RecordSerializer.Serialize(new ServiceSpec
     {
         Name = "",
-        Labels = StringMap.Empty.AddRange(spec.Labels.Where(label =>
-            ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value))),
+        Labels = TaskLabels(spec),
         Template = Normal(SpecDefaults.Insert(WithoutPins(spec).Template)),
         Endpoint = SpecDefaults.Insert(spec.Endpoint),
     });
+
+    private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
+    {
+        var labels = StringMap.Empty.AddRange(spec.Labels.Where(label =>
+            ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
+        return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
+    }
 
     /// <summary>Whether a service follows to the next version of a secret changes none of its tasks.</summary>
     private static ServiceSpec WithoutPins(ServiceSpec spec) =>

@@ -102,6 +102,7 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
+        { Status.Detected: not null } => Gateway,
         { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Lifecycle,
         { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Lifecycle,
         { Status.Notice.Length: > 0 } => Images,

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Primitives.Collections;
 using TaskMap = Orchestrator.Primitives.Collections.SortedMap<Orchestrator.Model.ServiceTask>;
@@ -165,15 +166,16 @@ public sealed class StateSnapshot
 
     /// <summary>
     /// Those on which the service and its tasks have addresses of ours: what it names, else <c>ingress</c> when ports
-    /// are published on every node, or when the engine's default bridge would connect the tasks to another namespace.
-    /// None for tasks that share the network of others.
+    /// are published on every node, when it has a domain, or when the engine's default bridge would connect the tasks
+    /// to another namespace. None for tasks that share the network of others.
     /// </summary>
     public ImmutableArray<SwarmNetwork> NetworksOf(ServiceSpec spec)
     {
         var named = spec.Template.Networks;
         var publishes = spec.Endpoint is { Ports.IsEmpty: false } endpoint
             && endpoint.Ports.Any(static port => port.Mode == PublishMode.Ingress);
-        var needsIngress = publishes || (named.IsEmpty && spec.Namespace.Length > 0);
+        var needsIngress = publishes
+            || (named.IsEmpty && (spec.Namespace.Length > 0 || GatewayOptions.Domains.IsSet(spec)));
         if ((named.IsEmpty && !needsIngress) || Networks.IsEmpty
             || Dependencies.Of(spec).Any(static dependency => dependency.Network))
             return [];

@@ -51,15 +51,18 @@ internal static class HttpServices
         var domains = GatewayOptions.Domains.Of(service.Spec);
         if (domains.IsEmpty)
             return [];
-        var port = DeclaredPort(service.Spec);
         return
         [
-            .. domains.Select(route => route.Port > 0 ? route : route with { Port = port })
+            .. domains
                 .Concat(GatewayOptions.Redirects.Of(service.Spec)
                     .Select(route => route.RedirectTo.Length > 0 ? route : route with { RedirectTo = domains[0].Host }))
                 .Select(route => route with { Tls = CertificateSources.Of(state, service, route.Host) }),
         ];
     }
+
+    /// <summary>The <see cref="RoutedTask.HttpPort"/> of a task.</summary>
+    /// <returns>0 if the service has no domain that needs it, or if the port is unknown or ambiguous</returns>
+    public static int InferredPort(StateSnapshot state, ServiceTask task) => TargetPorts.Of(state, task);
 
     /// <returns>the text of the secret's current version, or null if there is none or it is not text</returns>
     public static string? SecretText(StateSnapshot state, string space, string name)
@@ -76,8 +79,4 @@ internal static class HttpServices
 
     private static ImmutableArray<int> MeshPortsOf(ServiceSpec spec) =>
         [.. HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort).Distinct()];
-
-    /// <returns>0 if the spec does not determine it</returns>
-    private static int DeclaredPort(ServiceSpec spec) =>
-        GatewayOptions.Port.Of(spec) ?? (MeshPortsOf(spec) is [var only] ? only : 0);
 }

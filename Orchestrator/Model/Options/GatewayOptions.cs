@@ -107,6 +107,11 @@ public static class GatewayOptions
         StickyCookie,
     ];
 
+    /// <summary>The tasks are on the ingress network only because the service has a domain.</summary>
+    public static bool ChangesNetworks(ServiceSpec spec) =>
+        spec is { Template.Networks.IsEmpty: true, Namespace.Length: 0 } && Domains.IsSet(spec)
+        && spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) != true;
+
     /// <returns>the range in CIDR notation, or null if the text is neither an address nor a range</returns>
     public static string? ParseCidr(string text) =>
         // IPAddress also accepts short forms, such as 10.1 for 10.0.0.1.

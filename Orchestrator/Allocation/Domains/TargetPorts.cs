@@ -1,0 +1,71 @@
+using System.Runtime.CompilerServices;
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Primitives.Collections;
+using Orchestrator.Store;
+
+namespace Orchestrator.Allocation.Domains;
+
+/// <summary>Infers the port of a task that receives the requests for domains without <c>=PORT</c>. Pure.</summary>
+internal static class TargetPorts
+{
+    /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, ILookup<ulong, int>> ListeningByRevision = [];
+
+    public static bool IsNeeded(ServiceSpec spec) =>
+        GatewayOptions.Domains.Of(spec).Any(static route => route.Port == 0);
+
+    /// <summary>Only the nodes can find the port.</summary>
+    public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
+
+    /// <returns>0 if the spec does not determine the port</returns>
+    public static int Declared(ServiceSpec spec) =>
+        GatewayOptions.Port.Of(spec)
+        ?? Only(HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort))
+        ?? Only((spec.Endpoint?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Tcp)
+            .Select(port => (int)port.Target))
+        ?? 0;
+
+    /// <returns>0 if the port is not needed, unknown or ambiguous</returns>
+    public static int Of(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Service(task.ServiceId) is not { } service || !IsNeeded(service.Spec))
+            return 0;
+        if (task.Revision == service.TemplateRevision)
+            return Declared(service.Spec) is > 0 and var port ? port : Detected(state, task);
+        // An update may change the program and its port together: old tasks keep the port of their program.
+        return Declared(LastSpecOfProgram(state, task)) is > 0 and var earlier ? earlier
+            : Detected(state, task) is > 0 and var found ? found
+            : Declared(service.Spec);
+    }
+
+    /// <summary>
+    /// The ports on which any running replica of the task's revision listens. Replicas that were observed at different
+    /// points of their start therefore get the same port.
+    /// </summary>
+    public static IEnumerable<int> Listening(StateSnapshot state, ServiceTask task) =>
+        ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
+            .Where(one => one.Status.State == TaskState.Running)
+            .SelectMany(one => (one.Status.Detected?.Listening ?? []).Select(port => (one.Revision, Port: port)))
+            .Distinct().Order()
+            .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
+
+    private static int Detected(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
+    {
+        null => 0,
+        { Exposed: > 0 and var exposed } => exposed,
+        _ => Only(Listening(state, task)) ?? 0,
+    };
+
+    private static ServiceSpec LastSpecOfProgram(StateSnapshot state, ServiceTask task)
+    {
+        var own = state.SpecOf(task);
+        var program = own.Template.Container;
+        var last = state.RevisionsOf(task.ServiceId).Last(revision => revision.Spec.Template.Container is var other
+            && other.Image == program.Image && other.Command.SequenceEqual(program.Command)
+            && other.Args.SequenceEqual(program.Args) && other.Env.SequenceEqual(program.Env));
+        return last.Spec;
+    }
+
+    private static int? Only(IEnumerable<int> ports) => ports.Distinct().Take(2).ToArray() is [var only] ? only : null;
+}

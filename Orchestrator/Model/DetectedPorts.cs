@@ -1,0 +1,22 @@
+using MessagePack;
+
+namespace Orchestrator.Model;
+
+/// <summary>The TCP ports that a node has found for a task, from which the port of its domains is inferred.</summary>
+[MessagePackObject]
+public sealed record DetectedPorts
+{
+    /// <summary>Limits the size of a task's status. Two ports are already ambiguous.</summary>
+    public const int MaxListening = 8;
+
+    /// <summary>The port that the image determines; 0 if it determines none.</summary>
+    [Key(0)] public int Exposed { get; init; }
+
+    /// <summary>Ascending, without ports that are bound only to a loopback address.</summary>
+    [Key(1)] public ImmutableArray<int> Listening { get; init; } = [];
+
+    public bool Equals(DetectedPorts? other) =>
+        other is not null && Exposed == other.Exposed && Listening.AsSpan().SequenceEqual(other.Listening.AsSpan());
+
+    public override int GetHashCode() => HashCode.Combine(Exposed, Listening.Length);
+}
