@@ -32,6 +32,8 @@ internal sealed class NetworkMirror
         Put("network", set.Networks, network => network.Id.Value);
         Put("service", set.Services, service => service.Id.Value);
         Put("task", set.Tasks, task => task.Id.Value);
+        Put("certificate", set.Certificates, certificate => certificate.Host);
+        Remove("certificate", set.GoneCertificates);
         Remove("node", set.GoneNodes.Select(node => $"{node}"));
         Remove("network", set.GoneNetworks.Select(network => network.Value));
         Remove("service", set.GoneServices.Select(service => service.Value));

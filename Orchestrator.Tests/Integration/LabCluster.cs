@@ -28,9 +28,10 @@ internal sealed class LabCluster : IAsyncDisposable
     public int Hosts => _daemons.Count;
 
     /// <summary>Made with the commands that a user types.</summary>
+    /// <param name="runtimeOf">the runtime of each host, where it differs from <paramref name="runtime"/></param>
     public static async Task<LabCluster> StartAsync(
         Client client, int hosts, string runtime = "docker", string? dockerd = null, string? program = null,
-        string[]? arguments = null)
+        string[]? arguments = null, Func<int, string>? runtimeOf = null)
     {
         Clients.Require(client);
         var cluster = new LabCluster(
@@ -39,7 +40,7 @@ internal sealed class LabCluster : IAsyncDisposable
         {
             for (var host = 1; host <= hosts; host++)
             {
-                var setup = SetupOf(cluster.Lab, host, runtime);
+                var setup = SetupOf(cluster.Lab, host, runtimeOf?.Invoke(host) ?? runtime);
                 cluster._daemons.Add(await DaemonProcess.StartAsync(
                     setup with { Program = program, MoreArguments = [.. setup.MoreArguments, .. arguments ?? []] }));
             }

@@ -56,20 +56,25 @@ internal sealed class SteadyLoad : IAsyncDisposable
     private TimeSpan Elapsed => TimeProvider.System.GetElapsedTime(_start);
 
     /// <summary>New connections, each of which asks one thing and reads to the end.</summary>
-    public static SteadyLoad Start(NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok")
+    public static SteadyLoad Start(
+        NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok", string? host = null)
     {
-        var question = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\n\r\n");
+        var question = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\n{(host is null ? "" : $"Host: {host}\r\n")}\r\n");
         ImmutableArray<IPEndPoint> all = [.. targets];
         return new(all, aSecond, count => from.Tcp(count, all[0].AddressFamily)
             .Select(socket => new Request((target, ct) => AskAsync(socket, target, question, ct))));
     }
 
     /// <summary>Clients that keep their connections as long as the server does.</summary>
-    public static SteadyLoad StartKept(NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok")
+    public static SteadyLoad StartKept(
+        NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok", string? host = null)
     {
         var clients = new HttpClient[KeepingClients];
         for (var i = 0; i < clients.Length; i++)
+        {
             clients[i] = from.Http(Limit, keepsConnection: true);
+            clients[i].DefaultRequestHeaders.Host = host;
+        }
         var next = 0;
         return new(targets, aSecond, count => Enumerable.Range(0, count).Select(_ => clients[next++ % clients.Length])
             .Select(client => new Request(async (target, ct) =>

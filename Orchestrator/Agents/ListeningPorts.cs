@@ -7,11 +7,13 @@ internal static class ListeningPorts
 {
     /// <summary>State of a socket, as the kernel writes it.</summary>
     private const string Listening = "0A";
+    private const string Established = "01";
     private const string Opening = "03";
 
     /// <summary>Bytes to send and to read; of a socket that listens, connections that nobody has taken.</summary>
     private const string Empty = "00000000:00000000";
     private const string OnlyFinToSend = "00000001:";
+    private const string Ipv4Mapped = "0000000000000000FFFF0000";
 
     /// <summary>
     /// FIN_WAIT1, LAST_ACK and CLOSING: the program has closed the socket, but the kernel has yet to deliver the rest
@@ -20,7 +22,7 @@ internal static class ListeningPorts
     private static readonly ImmutableArray<string> Closing = ["04", "09", "0B"];
 
     /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
-    private static readonly ImmutableArray<string> Open = ["01", Opening, "08", .. Closing];
+    private static readonly ImmutableArray<string> Open = [Established, Opening, "08", .. Closing];
 
     /// <summary>Ends of addresses that only the namespace itself reaches: 127.x.x.x and ::1, bytes turned.</summary>
     private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
@@ -48,8 +50,25 @@ internal static class ListeningPorts
         return connections.Any(In(table).ToHashSet().Contains);
     }
 
+    /// <summary>
+    /// A node's proxy has a connection to the process. Proxies close their idle connections to a task before it is told
+    /// to stop, so this is a request in flight.
+    /// </summary>
+    public static bool HaveProxiedRequests(int pid) => TableOf(pid) is { } table && HaveProxiedRequests(table);
+
+    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
+    public static bool HaveProxiedRequests(IReadOnlyCollection<string> table) =>
+        PortsOf(table.Where(IsFromProxy), (state, queues) => state == Established || IsUnserved(state, queues))
+            .Any(In(table).ToHashSet().Contains);
+
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<uint> In(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
+
+    /// <summary>The peer is in 169.254.0.0/18, which the kernel writes with its bytes reversed.</summary>
+    private static bool IsFromProxy(string line) =>
+        line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, var remote, ..]
+        && remote.Split(':')[0].Replace(Ipv4Mapped, "", StringComparison.Ordinal)
+            is [_, _, >= '0' and <= '3', _, 'F', 'E', 'A', '9'];
 
     private static bool IsOpen(string state) => Open.Contains(state);
 

@@ -38,7 +38,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         if (call is Step.Probe probe)
             return ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null;
         if (call is Step.Drain drain)
-            return ListeningPorts.AreInUse(drain.Container.Pid, drain.OnlyUnserved) ? drain.Container : null;
+            return (!drain.OnlyProxied && ListeningPorts.AreInUse(drain.Container.Pid, drain.OnlyUnserved))
+                || (drain.WaitsForProxies && ListeningPorts.HaveProxiedRequests(drain.Container.Pid))
+                    ? drain.Container
+                    : null;
         var gate = GateOf(call);
         await gate.WaitAsync(ct);
         using var span = AgentInstruments.Begin(call, task.Assignment);

@@ -28,6 +28,9 @@ public static class TaskStepper
     /// <summary>Between two looks whether it listens, or is in use.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Between two checks for long requests through a proxy.</summary>
+    private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(250);
+
     /// <param name="task">what is known and wanted</param>
     /// <param name="seen">what is the case with its container</param>
     public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
@@ -92,27 +95,33 @@ public static class TaskStepper
 
     /// <summary>
     /// No new connections come, since the managers have seen to that first. Those that it has may end: many a program
-    /// drops them when it hears the stop signal.
+    /// drops them when it hears the stop signal. Requests through a proxy get the stop grace period.
     /// </summary>
     /// <returns>null when it may stop</returns>
     private static Step? Drain(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
     {
         if (seen.Container.Pid == 0 || !MayDrain(task, now))
             return null;
-        var onlyUnserved = task.DrainingSince is { } since && now >= since + DrainLimit;
+        var waited = now - (task.DrainingSince ?? now);
+        var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainLimit)
+        {
+            OnlyProxied = waited >= UnservedLimit,
+            WaitsForProxies = waited < task.Grace,
+        };
         if (task.DrainingSince is null || seen.ProbedAt is not { } looked)
-            return new Step.Drain(seen.Container, now, onlyUnserved);
+            return drain;
         if (!seen.Answers)
             return null;
-        return looked + FirstPause > now
-            ? new Step.Wait(looked + FirstPause) { IsWatching = true }
-            : new Step.Drain(seen.Container, now, onlyUnserved);
+        var next = looked + (drain.OnlyProxied ? RequestPause : FirstPause);
+        return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
     }
 
     private static bool MayDrain(TaskRecord task, DateTimeOffset now) =>
         task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running }
         && LocalPorts.IsForItself(task.Assignment)
-        && (task.DrainingSince is not { } since || (now >= since && now < since + UnservedLimit));
+        && (task.DrainingSince is not { } since || (now >= since && now < since + LongestDrain(task)));
+
+    private static TimeSpan LongestDrain(TaskRecord task) => task.Grace > UnservedLimit ? task.Grace : UnservedLimit;
 
     private static Step Advance(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => task.Status.State switch
     {
@@ -241,13 +250,22 @@ public static class TaskStepper
             .. task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
                 .Where(port => port.Protocol == PortProtocol.Tcp)
                 .Select(port => port.Target)
+                .Concat(ProxiedPorts(task.Assignment.ServiceLabels))
                 .Distinct(),
         ];
         var ports = published.IsEmpty ? running.Exposed : published;
-        return ports.IsEmpty || age >= (published.IsEmpty ? ServerLimit : ListenLimit)
+        var isServer = !published.IsEmpty || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
+        return ports.IsEmpty || age >= (isServer ? ListenLimit : ServerLimit)
             ? null
             : new Step.Probe(running, ports, now) { OneIsEnough = published.IsEmpty };
     }
+
+    /// <summary>The ports that the service declares for its domains and for the mesh.</summary>
+    private static IEnumerable<uint> ProxiedPorts(IReadOnlyDictionary<string, string> labels) =>
+        GatewayOptions.Domains.Read(labels)
+            .Select(route => route.Port > 0 ? route.Port : GatewayOptions.Port.Read(labels) ?? 0)
+            .Concat(HttpOptions.Ports.Read(labels).Select(OptionTypes.ParsePort))
+            .Where(port => port > 0).Select(port => (uint)port);
 
     private static bool HasReadyProbe(TaskRecord task) =>
         ServiceOptions.Readiness.Read(task.Assignment.ServiceLabels) is not null;
@@ -307,7 +325,14 @@ public abstract record Step
 
     /// <summary>Look whether others have connections to a running container; costs next to nothing.</summary>
     /// <param name="OnlyUnserved">those that the program has dealt with may be idle for ever</param>
-    public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnserved) : Call;
+    public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnserved) : Call
+    {
+        /// <summary>The time for all other connections is over.</summary>
+        public bool OnlyProxied { get; init; }
+
+        /// <summary>Requests through a proxy count, although their connections look idle.</summary>
+        public bool WaitsForProxies { get; init; }
+    }
 
     /// <summary>Find the container whose id is not known, if there is one.</summary>
     public sealed record Locate : Call;

@@ -25,6 +25,8 @@ internal static class NodeChanges
             description = description with { Volumes = null };
         if (state.Level < Formats.Volumes && description.Networking is { } full)
             description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
+        if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
+            description = description with { Networking = failing with { ProxyError = "" } };
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady
             ? node.Status with { Address = address }

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation;
 using Orchestrator.Model;
 using Orchestrator.Primitives.Collections;
 using Orchestrator.Store;
@@ -20,6 +21,7 @@ internal sealed class RouteChanges
         (_before, _after) = (before, after);
         foreach (var service in MapDifference.Between(before.Services, after.Services))
             _services.Add(service.Key);
+        _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         foreach (var container in MapDifference.Between(before.Containers, after.Containers))
             _containers.Add(container.Key);
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))
@@ -79,6 +81,7 @@ internal sealed class RouteChanges
             && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
             && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
+            && before.Status.Detected == after.Status.Detected
             && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan()))
             return;
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })

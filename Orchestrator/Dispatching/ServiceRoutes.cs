@@ -1,3 +1,4 @@
+using Orchestrator.Allocation;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
@@ -82,10 +83,11 @@ internal sealed record ServiceRoutes
                 Name = state.NameOf(task),
                 Namespace = state.SpecOf(task).Namespace,
                 Node = node.Number,
-                Addresses = DefaultRouteFirst(state, task.Addresses),
+                Addresses = DefaultRouteFirst(state, task),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
                 IsWanted = IsWanted(task),
                 Revision = task.Revision,
+                HttpPort = HttpServices.InferredPort(state, task),
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
@@ -102,13 +104,22 @@ internal sealed record ServiceRoutes
         || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(node));
 
     /// <summary>
-    /// Published ports lead to the first address, which must be on the interface that replies leave by: otherwise
-    /// <c>rp_filter</c> drops the request, and a UDP reply has the wrong source.
+    /// Published ports and proxies use the first address, which must be on the interface that replies leave by:
+    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. The node prefers a network
+    /// that is not internal, and then one on which the task has an IPv6 address.
     /// </summary>
-    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(
-        StateSnapshot state, ImmutableArray<NetworkAddress> addresses) => addresses.Length == 1
-        ? addresses
-        : [.. addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })];
+    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(StateSnapshot state, ServiceTask task)
+    {
+        if (task.Addresses.Length == 1)
+            return task.Addresses;
+        var publishes = state.SpecOf(task).Endpoint is { Ports.IsEmpty: false };
+        return
+        [
+            .. task.Addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })
+                .ThenByDescending(address => address.Address6.Length > 0
+                    && (publishes || state.Network(address.Network) is { Spec.Ipv6: true })),
+        ];
+    }
 
     /// <summary>What is published anew with another target leads to the former one at tasks of before.</summary>
     /// <param name="own">as the task was made</param>
@@ -147,6 +158,7 @@ internal sealed record ServiceRoutes
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
             Http = HttpServices.Of(state, service),
+            Policy = NetworkPolicies.Of(state, service),
         };
     }
 

@@ -287,4 +287,10 @@ public sealed record NodeNetworking
 
     /// <summary>The node understands <see cref="RoutedNetwork.ExtraSubnets"/>.</summary>
     [Key(5)] public bool SupportsExtraSubnets { get; init; }
+
+    /// <summary>
+    /// Why the proxy does not run, or what it cannot use; empty if it works or is not needed. Unlike
+    /// <see cref="Error"/>, it does not keep tasks off the node.
+    /// </summary>
+    [Key(6)] public string ProxyError { get; init; } = "";
 }

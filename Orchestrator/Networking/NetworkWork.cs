@@ -7,6 +7,7 @@ using Orchestrator.Networking.Dns;
 using Orchestrator.Networking.Firewall;
 using Orchestrator.Networking.HelperProcess;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Proxying;
 using Orchestrator.Networking.Routing;
 
 namespace Orchestrator.Networking;
@@ -28,7 +29,8 @@ internal sealed record NetworkWishes(
 
     /// <summary>A host whose cluster uses no networks stays as it is.</summary>
     internal bool NeedARouter => Networks.Any(network => !network.Ingress) || !Published.IsEmpty
-        || !Joining.IsEmpty || View.Services.Values.Any(service => !service.Ports.IsEmpty)
+        || !Joining.IsEmpty
+        || View.Services.Values.Any(service => !service.Ports.IsEmpty || service.Http is { Routes.IsEmpty: false })
         || View.Tasks.Values.Any(task => task.Node == View.Self && !task.Addresses.IsEmpty);
 }
 
@@ -90,16 +92,24 @@ internal sealed partial class NetworkWork : IDisposable
         _router = new Router(programs, settings, space);
         _tunnel = new Tunnel(programs, settings);
         _helper = new HelperLauncher(
-            new HelperOptions(
-                settings.Directory, settings.NamesFile, space.Path, settings.Plugin, settings.Resolvers),
+            new HelperOptions(settings.Directory, settings.NamesFile, space.Path, settings.Plugin, settings.Resolvers)
+            {
+                ProxyDirectory = settings.ProxyDirectory,
+            },
             settings.Binary, TimeProvider.System);
         _flows = new ClientFlows(programs, space.Path, TimeProvider.System);
         _udpFlows = new HostUdpFlows(programs, settings);
         _extraRoutes = new ExtraRoutes(programs, space.Path);
         Connector = new Connector(programs, space.Path, Environment.ProcessId);
+        Proxy = new ProxyKeeper(programs, settings, space.Path, TimeProvider.System, logger);
     }
 
     internal Connector Connector { get; }
+
+    internal ProxyKeeper Proxy { get; }
+
+    /// <summary>A task that starts now opens no connection that bypasses a working mesh.</summary>
+    internal bool IsMeshReady { get; private set; }
 
     /// <summary>Path of the router's namespace.</summary>
     internal string Space => _router.Space;
@@ -117,8 +127,13 @@ internal sealed partial class NetworkWork : IDisposable
     internal bool IsKept => _kept == _made;
 
     internal static async Task<NetworkWork> CreateAsync(
-        NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct) =>
-        new(programs, settings, await RouterNamespace.FindAsync(programs, settings.HostSpace, ct), logger);
+        NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
+    {
+        var space = await RouterNamespace.FindAsync(programs, settings.HostSpace, ct);
+        var work = new NetworkWork(programs, settings, space, logger);
+        await work.Proxy.AdoptAsync(ct);
+        return work;
+    }
 
     /// <summary>All ways and rules are in force when it returns.</summary>
     /// <param name="look">look at all that others may have changed, too</param>
@@ -184,6 +199,7 @@ internal sealed partial class NetworkWork : IDisposable
         _guard.Keep([], look: false);
         if (Directory.Exists(_settings.Directory))
             await _helper.EndAsync();
+        await Proxy.RemoveAsync(ct);
         await _router.RemoveAsync(ct);
         if (HostDevice.Read(await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct))
             .Any(device => device.Name == _settings.TunnelDevice))
@@ -201,6 +217,7 @@ internal sealed partial class NetworkWork : IDisposable
     {
         _guard.Dispose();
         Connector.Dispose();
+        Proxy.Dispose();
     }
 
     /// <summary>The router is there, with the way to the others.</summary>
@@ -247,7 +264,8 @@ internal sealed partial class NetworkWork : IDisposable
     /// <summary>Ways first, then the rules that send connections there, then what nobody uses any more.</summary>
     private async Task RouteAsync(NetworkWishes wishes, bool look, CancellationToken ct)
     {
-        var wanted = RouterState.Of(wishes.View, wishes.Networks, _local.Ports, _settings.HasIpv6);
+        var mesh = Proxy.Mesh;
+        var wanted = RouterState.Of(wishes.View, wishes.Networks, _local.Ports, _settings.HasIpv6, mesh);
         var before = _state is null ? await _router.RemainsAsync(ct) : new RouterRemains([], _state.Links);
         var redirected = wanted.KeepFormerRoutes(before.Links);
         var change = _state is null
@@ -256,6 +274,8 @@ internal sealed partial class NetworkWork : IDisposable
         await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunAsync(["ip", "-batch", "-"], change.Links, ct);
         await RunAsync(Nft, change.Rules, ct);
+        IsMeshReady = mesh.HasFailed
+            || ProxyConfigs.MeshTargets(ProxyConfigs.ServicesOf(wishes)).All(mesh.Targets.Contains);
         WriteNames(wishes);
         if (change.Leftovers.Length > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
@@ -332,6 +352,7 @@ internal sealed partial class NetworkWork : IDisposable
         var everywhere = wishes.View.Services.Values.SelectMany(service => service.Ports)
             .Where(port => port.Published > 0)
             .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
+            .Concat(ProxyRules.GatewayPorts(wishes.View).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
             .Concat(local.Select(port => port.Key))
             .ToHashSet();
         var taken = _guard.Keep(everywhere, look);

@@ -12,8 +12,8 @@ namespace Orchestrator.Networking;
 /// made goes on without it.
 /// </summary>
 /// <remarks>
-/// Two loops: established and new connections depend on the first one, which therefore waits for no disk and no program
-/// that may take long. The second one does all else.
+/// Three loops. Connections depend on the first one, which therefore never waits for the disk or for a slow program.
+/// The second one passes what the first has applied on to the proxy, and then acknowledges it. The third does the rest.
 /// </remarks>
 public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 {
@@ -32,6 +32,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Signal _signal;
     private readonly Signal _keep;
     private readonly Signal _hurry;
+    private readonly Signal _proxy;
     private readonly ViewFile _saved;
     private readonly ClientNamespaces _namespaces;
     private readonly SemaphoreSlim _working = new(1);
@@ -42,6 +43,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private NetworkWishes _wishes = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     private NodeNetworking _description;
     private NetworkWork? _work;
+    private RoutedWishes? _routed;
     private ulong _inForce;
     private volatile bool _removed;
 
@@ -55,7 +57,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         (_settings, _time, _logger) = (settings, time, loggers.CreateLogger<NodeNetwork>());
         _programs = new NetworkPrograms(time);
-        (_signal, _keep, _hurry) = (new Signal(time), new Signal(time), new Signal(time));
+        (_signal, _keep, _hurry, _proxy) = (new Signal(time), new Signal(time), new Signal(time), new Signal(time));
         _saved = new ViewFile(settings);
         _namespaces = new ClientNamespaces(settings.NamesFile);
         _description = new NodeNetworking
@@ -106,7 +108,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task[] loops = [CarryAsync(stop.Token), KeepAsync(stop.Token)];
+        Task[] loops = [CarryAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token)];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
         await Task.WhenAll(loops);
@@ -270,6 +272,27 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
+    private async Task ProxyAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await (_work is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperLook, ct) : _proxy.WaitAsync(ct));
+            if (Volatile.Read(ref _routed) is not { } routed || _work?.Proxy is not { } proxy)
+                continue;
+            var mesh = proxy.Mesh;
+            await proxy.ApplyAsync(routed.Wishes, ct);
+            if (!ReferenceEquals(mesh, proxy.Mesh))
+            {
+                _hurry.Set();
+                _signal.Set();
+            }
+            var isNews = Acknowledge(routed.Wishes.View.Number, routed.Count);
+            var error = proxy.Error;
+            if (!Describe(before => before.ProxyError == error ? before : before with { ProxyError = error }) && isNews)
+                Changed();
+        }
+    }
+
     private async Task KeepAsync(CancellationToken ct)
     {
         var (failures, lookedAt) = (0, _time.GetTimestamp());
@@ -361,7 +384,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             // Before the managers have spoken there is nothing to compare with: what the kernel has goes on.
             if (_removed || wishes.View.Self == 0)
                 return;
-            if (problem.Length == 0 && (wishes.NeedARouter || _work is not null))
+            var applies = problem.Length == 0
+                && (wishes.NeedARouter || _work is not null || Directory.Exists(_settings.ProxyDirectory));
+            if (applies)
             {
                 _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
 
@@ -371,8 +396,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                     _keep.Set();
             }
 
-            // Who can carry nothing is waited for by nobody.
-            Finish(wishes.View.Number, count, problem, waiting);
+            // A node that applies nothing acknowledges at once, so that nobody waits for it.
+            Finish(!applies && Acknowledge(wishes.View.Number, count), problem, waiting);
+            if (applies)
+            {
+                Volatile.Write(ref _routed, new RoutedWishes(wishes, count));
+                _proxy.Set();
+            }
         }
         finally
         {
@@ -380,19 +410,24 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void Finish(ulong number, int count, string problem, ImmutableArray<WaitingTask> waiting)
+    /// <returns>whether <see cref="InForce"/> has changed</returns>
+    private bool Acknowledge(ulong number, int count)
     {
-        bool isNews;
         lock (_gate)
         {
-            isNews = count == _count && InForce != number;
+            var isNews = count == _count && InForce < number;
             if (isNews)
                 Volatile.Write(ref _inForce, number);
+            return isNews;
         }
+    }
+
+    private void Finish(bool isNews, string problem, ImmutableArray<WaitingTask> waiting)
+    {
         foreach (var one in waiting)
             if (problem.Length > 0)
                 one.Done.TrySetException(new NetworkException(problem));
-            else if (_work is { IsKept: true } work)
+            else if (_work is { IsKept: true, IsMeshReady: true } work)
                 one.Done.TrySetResult(work.Mtu);
         if (!Describe(problem.Length > 0 ? problem : _obstacle) && isNews)
             Changed();
@@ -464,6 +499,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     private string ResolverPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
+
+    /// <summary>Wishes that the kernel has applied, with the count of complete sets at that time.</summary>
+    private sealed record RoutedWishes(NetworkWishes Wishes, int Count);
 
     /// <summary>A task whose networks are to be ready; gets the longest packet that they carry.</summary>
     private sealed record WaitingTask(TaskId Task)

@@ -37,6 +37,7 @@ internal sealed class SchedulingRequest
             | (TemplateExpander.HasConditions(spec.Template.Container) ? AgentAbilities.Conditions : 0);
         Restrictions = spec.Restrictions | (state.Service(service)?.Spec.Restrictions ?? HostRestrictions.None);
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
+        Needs |= GatewayNeeds.Of(state, state.Service(service)?.Spec ?? spec, Networks);
         Dependencies = Model.Dependencies.Of(spec);
         Strategy = ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>

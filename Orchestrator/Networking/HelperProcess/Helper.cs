@@ -5,6 +5,7 @@ using Orchestrator.Model;
 using Orchestrator.Networking.Dns;
 using Orchestrator.Networking.DockerPlugin;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Proxying;
 using Orchestrator.Networking.Routing;
 using Orchestrator.Primitives;
 
@@ -12,7 +13,8 @@ namespace Orchestrator.Networking.HelperProcess;
 
 /// <summary>
 /// The small process beside the daemon: <c>swarmnet network-helper …</c>. It serves the engine's driver and the
-/// cluster's names, and outlives the daemon, since without it engines hang and tasks find nobody.
+/// cluster's names, and outlives the daemon, since without it engines hang and tasks find nobody. It also restarts
+/// the proxy.
 /// </summary>
 public sealed class Helper
 {
@@ -96,6 +98,8 @@ public sealed class Helper
             _self.Save(_options.RecordFile);
             _log.Write("serves");
             ready();
+            if (_options.ProxyDirectory.Length > 0)
+                loops.Add(ProxyWatchdog.RunAsync(_options.ProxyDirectory, _log, _time, end.Token));
 
             await Task.WhenAny(loops);
             await end.CancelAsync();

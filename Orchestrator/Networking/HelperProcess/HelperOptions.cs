@@ -15,6 +15,9 @@ public sealed record HelperOptions(
     public const string Command = "network-helper";
     public const string GuestFile = "attach.sock";
 
+    /// <summary>The runtime directory of the proxy that the helper restarts; empty for none.</summary>
+    public string ProxyDirectory { get; init; } = "";
+
     /// <summary>Where the daemon answers each <see cref="GuestQuestion"/>.</summary>
     public string GuestSocket => Path.Combine(Directory, GuestFile);
 
@@ -27,7 +30,7 @@ public sealed record HelperOptions(
     internal ImmutableArray<string> Arguments(string kind) =>
     [
         Command, Directory, $"--names={NamesFile}", $"--router={Router}", $"--plugin={Plugin}",
-        $"--resolvers={Resolvers}", $"--kind={kind}",
+        $"--resolvers={Resolvers}", $"--proxy={ProxyDirectory}", $"--kind={kind}",
     ];
 
     /// <param name="arguments">without the command</param>
@@ -38,6 +41,9 @@ public sealed record HelperOptions(
         var options = arguments is [['/', ..] directory, ..]
             ? new HelperOptions(
                 directory, Option("--names="), Option("--router="), Option("--plugin="), Option("--resolvers="))
+            {
+                ProxyDirectory = Option("--proxy="),
+            }
             : null;
         return options is { NamesFile.Length: > 0, Router.Length: > 0, Resolvers.Length: > 0 } ? options : null;
 

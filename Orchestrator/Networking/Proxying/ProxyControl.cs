@@ -15,13 +15,18 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
     public async Task<ImmutableArray<ProxyReport>> SendAsync(ProxyRequest request, CancellationToken ct)
     {
         var sockets = Directory.Exists(directory) ? Directory.GetFiles(directory, ProxyFiles.SocketPattern) : [];
-        return [.. (await Task.WhenAll(sockets.Select(path => SendAsync(path, request, ct)))).OfType<ProxyReport>()];
+        var reports = await Task.WhenAll(sockets.Select(path => SendAsync(path, request, Limit, ct)));
+        return [.. reports.OfType<ProxyReport>()];
     }
 
     /// <returns>null if the proxy has exited</returns>
-    private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, CancellationToken ct)
+    /// <exception cref="NetworkException">it does not respond</exception>
+    public Task<ProxyReport?> SendAsync(int pid, ProxyRequest request, TimeSpan limit, CancellationToken ct) =>
+        SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, limit, ct);
+
+    private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, TimeSpan limit, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Limit, time);
+        using var timeout = new CancellationTokenSource(limit, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -31,18 +36,13 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
             await FrameStream.WriteFrameAsync(stream, request, either.Token);
             return await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, either.Token);
         }
-        catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
-        {
-            File.Delete(path); // a proxy has no permission to remove its own
-            return null;
-        }
         catch (Exception e) when (e is IOException or SocketException)
         {
             return null;
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new NetworkException($"the proxy did not respond within {Limit.TotalSeconds} s");
+            throw new NetworkException($"the proxy did not respond within {limit.TotalSeconds:0} s");
         }
     }
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Networking.Dns;
+using Orchestrator.Networking.Proxying;
 
 namespace Orchestrator.Networking.Routing;
 
@@ -11,7 +12,8 @@ namespace Orchestrator.Networking.Routing;
 /// 0x40000 what a task has outside, 0 all else. Marks of a packet: 0x10000 from a client here, 0x20000 to go up to the
 /// host, 1 to 0xffff to go back to that node. So an answer finds its way whatever address the client has.</para>
 /// <para>What would go up to the host and has no such mark is for an address that nobody has: of a task that is gone,
-/// or a virtual one without tasks. It is refused at once, and established connections end.</para>
+/// or a virtual one without tasks. It is refused at once, and established connections end. The chain <c>stray</c>
+/// does the same for the proxy's connections. The proxy's listeners accept only what a rule has translated.</para>
 /// <para>A node whose daemon has been away for long sends clients from outside to tasks that are gone: the node that
 /// had them gives such a client another task of its own.</para>
 /// <para>A client may use one port of its own for connections to several nodes, which a task would see as one: it keeps
@@ -62,7 +64,7 @@ internal static class RouterRules
     /// </summary>
     internal const string Patience = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
 
-    private const string Chains = """
+    private const string Chains = $$"""
         table inet sn {
           chain apart { type filter hook prerouting priority raw;
             iifname "vx0" ether saddr & ff:ff:ff:ff:00:00 == 02:73:6e:80:00:00 ct original zone set @ll,80,16
@@ -114,6 +116,9 @@ internal static class RouterRules
           chain gone { type filter hook forward priority filter;
             oifname "up0" meta mark != 0x20000 jump refuse
           }
+          chain stray { type filter hook output priority filter;
+            oifname "up0" ip saddr 169.254.0.0/18 ct direction original meta l4proto tcp reject with tcp reset
+          }
           chain refuse {
             meta l4proto tcp reject with tcp reset
             reject
@@ -121,6 +126,7 @@ internal static class RouterRules
           chain local { type filter hook input priority filter; policy drop;
             ct state established,related accept
             iifname "t*" ip daddr 169.254.77.53 meta l4proto { tcp, udp } th dport 53 accept
+            ct status dnat tcp dport { {{ProxyRules.Listeners}} } accept
             meta l4proto { icmp, ipv6-icmp } accept
             jump refuse
           }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Orchestrator.Model;
 using Orchestrator.Networking.Firewall;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Proxying;
 
 namespace Orchestrator.Networking.Routing;
 
@@ -23,8 +24,10 @@ internal sealed record RouterState(
     /// <param name="networks">those that tasks of this node are on</param>
     /// <param name="published">ports of the host's own that lead to tasks of this node</param>
     /// <param name="hasIpv6">the kernel takes ways over IPv6</param>
+    /// <param name="mesh">null if no connection goes through the mesh</param>
     internal static RouterState Of(
-        NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6)
+        NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
+        MeshDiversion? mesh = null)
     {
         var state = New();
         foreach (var node in view.Nodes.Values)
@@ -40,10 +43,12 @@ internal sealed record RouterState(
         foreach (var service in view.Services.Values)
         {
             foreach (var endpoint in service.Endpoints.Where(endpoint => carried.ContainsKey(endpoint.Network)))
-                state.AddVirtual(service, endpoint, serving[service.Id], view.Self);
+                state.AddVirtual(service, endpoint, serving[service.Id], view.Self, mesh ?? MeshDiversion.None);
             foreach (var port in service.Ports.Where(port => port.Published > 0))
                 state.AddPublished(service, port, serving[service.Id], view.Self);
         }
+        foreach (var port in ProxyRules.GatewayPorts(view))
+            state.AddGateway(port);
         foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
             if (view.Services.GetValueOrDefault(former.Key.Value)?.Ports.Any(port => port.Published > 0) == true)
                 state.AddFormer(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
@@ -123,7 +128,8 @@ internal sealed record RouterState(
             }
     }
 
-    private void AddVirtual(RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self)
+    private void AddVirtual(
+        RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshDiversion mesh)
     {
         var targets = Targets(serving, endpoint.Network);
         foreach (var text in new[] { endpoint.Address, endpoint.Address6 })
@@ -132,11 +138,22 @@ internal sealed record RouterState(
                 var family = Family(address);
                 var chain = $"vip_{address}".Replace(':', '-');
                 var own = targets.Where(target => Family(target) == family).Select(target => $"{target}").ToArray();
-                Chains[chain] = own.Length == 0 ? "" : Dnat("", Protocol(address), service.BySource
+                var diverted = string.Concat((service.Http?.MeshPorts ?? [])
+                    .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
+                    .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasTproxy)));
+                Chains[chain] = own.Length == 0 ? diverted : diverted + Dnat("", Protocol(address), service.BySource
                     ? Rotation.BySource(own, Protocol(address))
                     : Rotation.InTurn(own, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
             }
+    }
+
+    /// <summary>A service that publishes the port keeps it: two elements with one key would fail all rules.</summary>
+    private void AddGateway(uint port)
+    {
+        var chain = $"pub_tcp_{port}";
+        if (Chains.TryAdd(chain, ProxyRules.Gateway(port)))
+            Elements.Add(new RuleElement("inet sn pub", $"tcp . {port}", $"goto {chain}"));
     }
 
     private void AddPublished(RoutedService service, PortConfig port, IEnumerable<RoutedTask> serving, int self)

@@ -1,0 +1,117 @@
+using Orchestrator.Model;
+using Orchestrator.Networking;
+using Orchestrator.Networking.Proxying;
+using Orchestrator.Networking.Routing;
+
+namespace Orchestrator.Tests.Networking;
+
+/// <summary>The proxy's configuration and rules on node 1, without a kernel.</summary>
+public sealed class ProxyConfigsTests
+{
+    private static readonly HttpService Mesh = new() { MeshPorts = [8080] };
+    private static readonly HttpService Domain = new() { Routes = [new HttpRoute { Host = "web.test" }] };
+
+    [Test]
+    public void A_domain_needs_a_proxy_on_a_node_without_tasks()
+    {
+        var wishes = WishesOf(Domain, TaskOf("web", 5, node: 2), TaskOf("web", 6, node: 2) with { Serves = false });
+        var config = ProxyConfigs.Of(wishes);
+        Assert.That(wishes.NeedARouter);
+        Assert.That(config.SourceAddress, Is.EqualTo("169.254.0.1"));
+        Assert.That(config.Services.Single().Tasks.Select(task => task.Address), Is.EqualTo(["10.0.1.5"]));
+        Assert.That(config.Certificates.Single().Host, Is.EqualTo("web.test"));
+    }
+
+    [Test]
+    public void A_mesh_port_needs_a_proxy_only_where_a_local_task_can_call_it()
+    {
+        var remote = ProxyConfigs.Of(WishesOf(Mesh, TaskOf("web", 5, node: 2)));
+        Assert.That(remote.Services, Is.Empty);
+        Assert.That(remote.Certificates, Is.Empty);
+
+        var local = ProxyConfigs.Of(WishesOf(Mesh, TaskOf("web", 5, node: 2), TaskOf("job", 6, node: 1) with { Serves = false }));
+        Assert.That(local.Services.Single().VirtualAddresses, Is.EqualTo(["10.0.1.2", "fd00::2"]));
+        Assert.That(local.Callers.Select(caller => $"{caller.Name} {caller.Addresses.Single()}"), Is.EqualTo(["job 10.0.1.6"]));
+    }
+
+    [Test]
+    public void A_mesh_rule_exists_only_once_the_proxy_knows_the_port()
+    {
+        var wishes = WishesOf(Mesh, TaskOf("web", 5, node: 1));
+        var known = new MeshDiversion([new MeshTarget("10.0.1.2", 8080)], HasTproxy: true);
+        Assert.That(Rules(MeshDiversion.None), Is.EqualTo("dnat ip to 10.0.1.5\ndrop"));
+        Assert.That(Rules(known), Is.EqualTo(
+            "tcp dport 8080 tproxy ip to 169.254.77.2:8003 dnat ip to 169.254.77.2:8003\ndnat ip to 10.0.1.5\ndrop"));
+        Assert.That(Rules(known with { HasTproxy = false }), Does.StartWith("tcp dport 8080 dnat ip to 169.254.77.2:8003\n"));
+
+        string Rules(MeshDiversion mesh) => RouterState.Of(wishes.View, wishes.Networks, [], hasIpv6: true, mesh).Chains["vip_10.0.1.2"];
+    }
+
+    [Test]
+    public void Port_443_is_used_only_for_a_domain_with_TLS()
+    {
+        var secure = Domain with { Routes = [Domain.Routes[0] with { Tls = CertificateSource.Internal }] };
+        Assert.That(ProxyRules.GatewayPorts(WishesOf(Mesh).View), Is.Empty);
+        Assert.That(ProxyRules.GatewayPorts(WishesOf(Domain).View), Is.EqualTo([80u]));
+        Assert.That(ProxyRules.GatewayPorts(WishesOf(secure).View), Is.EqualTo([80u, 443u]));
+    }
+
+    [Test]
+    public void A_published_port_80_takes_precedence_over_the_gateway()
+    {
+        var view = WishesOf(Domain, TaskOf("web", 5, node: 2)).View;
+        view = view with
+        {
+            Services = view.Services.SetItem("web", view.Services["web"] with { Ports = [new PortConfig { Published = 80, Target = 81 }] }),
+        };
+        var state = RouterState.Of(view, [], [], hasIpv6: true);
+        Assert.That(state.Chains["pub_tcp_80"], Does.Contain("10.0.1.5 . 81"));
+        Assert.That(state.Elements.Count(element => element.Set == "inet sn pub"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public void The_saved_view_keeps_the_certificates_and_goes_through_the_disk_seal()
+    {
+        var directory = Directory.CreateTempSubdirectory("swarmnet-view");
+        try
+        {
+            var settings = new NodeNetworkSettings(directory.FullName, "", "")
+            {
+                WriteSecret = (path, plain) => File.WriteAllText(path, Convert.ToHexString(plain)),
+                ReadSecret = path => Convert.FromHexString(File.ReadAllText(path)),
+            };
+            new ViewFile(settings).Save(WishesOf(Domain).View);
+            var file = Directory.GetFiles(settings.Directory).Single();
+            Assert.That(File.ReadAllText(file), Does.Not.Contain("private key"));
+            Assert.That(new Orchestrator.Configuration.DataPaths(directory.FullName).SecretFiles, Does.Contain(file));
+            Assert.That(new ViewFile(settings).Load()!.Certificates["web.test"].PrivateKey, Is.EqualTo("private key"));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
+    }
+
+    private static RoutedTask TaskOf(string service, int host, int node) => new()
+    {
+        Id = new TaskId($"t{host}"), Service = new ServiceId(service), Name = $"{service}.1", Node = node, Serves = true,
+        Addresses = [new NetworkAddress { Network = new NetworkId("app"), Address = $"10.0.1.{host}" }],
+    };
+
+    private static NetworkWishes WishesOf(HttpService http, params RoutedTask[] tasks) => new(
+        NetworkView.Empty.With(new NetworkSet
+        {
+            Complete = true, Self = 1, ResultsIn = 1, Tasks = [.. tasks],
+            Networks = http.MeshPorts.IsEmpty ? [] : [new RoutedNetwork { Id = new NetworkId("app"), Number = 1, Attachable = true }],
+            Certificates = [new ServedCertificate { Host = "web.test", PrivateKey = "private key" }],
+            Services =
+            [
+                new RoutedService
+                {
+                    Id = new ServiceId("web"), Name = "web", Http = http,
+                    Endpoints = [new RoutedEndpoint { Network = new NetworkId("app"), Address = "10.0.1.2", Address6 = "fd00::2" }],
+                },
+            ],
+        })!,
+        [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
+}

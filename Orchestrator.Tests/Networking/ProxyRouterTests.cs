@@ -1,0 +1,145 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.Model;
+using Orchestrator.Networking;
+using Orchestrator.Tests.Builders;
+using Orchestrator.Tests.Integration;
+
+namespace Orchestrator.Tests.Networking;
+
+/// <summary>A real proxy in a real router, without daemons.</summary>
+[Category("Lab")]
+[Category("Long")]
+internal sealed class ProxyRouterTests
+{
+    private const string Url = "http://web.test/";
+
+    [Test]
+    public async Task A_single_host_serves_after_a_reboot_without_a_manager_and_keeps_no_proxy_when_it_leaves()
+    {
+        await using var lab = await CreateAsync(1);
+        var host = lab.Hosts[0];
+        await using var backend = await Backend.StartAsync(lab, 1);
+        Assert.That((await lab.ClientSpace.WaitProxiedAsync(host.Address, Url)).Peer, Is.EqualTo("169.254.0.1"));
+        Assert.That(File.GetUnixFileMode(Path.Combine(host.Settings.ProxyDirectory, ProxyFiles.Config)),
+            Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+
+        await Eventually.True("the saved view", () => new ViewFile(host.Settings).Load() is { Services.IsEmpty: false });
+        await host.StopAsync();
+        await lab.LoseKernelStateAsync(host);
+        Programs.Kill(Proxies(host).Single());
+        Directory.Delete(host.Settings.ProxyDirectory, recursive: true);
+        host.Start();
+        using var client = lab.ClientSpace.ClientOf(host.Address);
+        await Eventually.Get(
+            "a response of the gateway, whose task is gone", () => client.GetAsync(new Uri(Url)), response => (int)response.StatusCode is 502 or 503);
+
+        await host.Network.RemoveAsync(CancellationToken.None);
+        await Eventually.True("no proxy", () => Proxies(host).IsEmpty);
+        Assert.That(Directory.Exists(host.Settings.ProxyDirectory), Is.False);
+    }
+
+    [Test]
+    public async Task The_proxy_reaches_a_task_over_an_encrypted_network()
+    {
+        const string program = "/usr/bin/wireguard-go";
+        if (!File.Exists(program) || Programs.Find("wg") is null)
+            Assert.Ignore("needs wireguard-go and wireguard-tools");
+        await using var lab = await CreateAsync(2);
+        foreach (var host in lab.Hosts)
+        {
+            await RouterLab.RestartAsync(host, settings => settings with
+            {
+                WireGuardProgram = program, TunnelDevice = $"sn1y{host.Number}p{Environment.ProcessId % 100000}",
+            });
+            await Eventually.True("a key", () => host.Network.Description.PublicKey.Length > 0);
+        }
+        await using var backend = await Backend.StartAsync(lab, 2);
+        Assert.That((await lab.ClientSpace.WaitProxiedAsync(lab.Hosts[0].Address, Url)).Peer, Is.EqualTo("169.254.0.1"));
+    }
+
+    [Test]
+    public async Task A_hung_proxy_delays_the_acknowledgement_but_not_the_routes_and_is_replaced()
+    {
+        await using var lab = await CreateAsync(1);
+        var host = lab.Hosts[0];
+        await using var backend = await Backend.StartAsync(lab, 1);
+        await lab.ClientSpace.WaitProxiedAsync(host.Address, Url);
+        var hung = Proxies(host).Single();
+        Programs.Kill(hung, "STOP");
+        lab.Services["web"] = lab.Services["web"] with { Ports = [new PortConfig { Published = 9000, Target = HttpBackend.Port }], BySource = true };
+        host.Network.Take(lab.SetFor(host));
+        await Eventually.Get("the published port", () => lab.ClientSpace.FetchAsync(host.Address, "http://web:9000/ok"), text => text == "ok");
+        Assert.That(host.Network.InForce < host.Told || !Programs.Runs(hung));
+
+        await Eventually.True("the acknowledgement", () => host.Network.InForce == host.Told);
+        Assert.That(Programs.Runs(hung), Is.False);
+        await lab.ClientSpace.WaitProxiedAsync(host.Address, Url);
+    }
+
+    [Test]
+    public async Task A_program_keeps_port_80_and_a_proxy_that_does_not_start_keeps_no_task_from_joining()
+    {
+        await using var lab = await CreateAsync(1, proxy: "echo 'out of order' >&2; exit 1");
+        var host = lab.Hosts[0];
+        using var other = host.Space.Tcp();
+        other.Bind(new IPEndPoint(IPAddress.Any, 80));
+        other.Listen();
+        await using var backend = await Backend.StartAsync(lab, 1);
+        await Eventually.True("the error", () => host.Network.Description.ProxyError == "the proxy failed to start: out of order");
+        Assert.That(host.Network.Description.Error, Is.Empty);
+        Assert.That(host.Network.Description.TakenPorts.Single(), Does.StartWith("tcp/80 "));
+        var address = lab.Services["web"].Endpoints[0].Address;
+        await Eventually.Get("a direct call", () => backend.Task.Space.EchoAsync(address, "http://web:8080/"), echo => !echo.IsProxied);
+    }
+
+    [Test]
+    public async Task A_connection_of_the_proxy_to_an_address_without_a_route_is_refused()
+    {
+        await using var lab = await CreateAsync(1);
+        await lab.TellAsync();
+        using var socket = new NetworkSpace(await lab.RouterOfAsync(lab.Hosts[0])).Tcp();
+        socket.Bind(new IPEndPoint(IPAddress.Parse("169.254.0.1"), 0));
+        using var limit = new CancellationTokenSource(Eventually.Patience);
+        var error = Assert.ThrowsAsync<SocketException>(async () => await socket.ConnectAsync(IPEndPoint.Parse("10.0.1.99:8080"), limit.Token));
+        Assert.That(error.SocketErrorCode, Is.EqualTo(SocketError.ConnectionRefused));
+    }
+
+    /// <param name="proxy">a shell command to run instead of the proxy</param>
+    private static async Task<RouterLab> CreateAsync(int hosts, string? proxy = null)
+    {
+        var lab = await RouterLab.CreateAsync(hosts);
+        lab.AddNetwork(1, RouterLab.Network);
+        lab.AddService("web", RouterLab.Network);
+        lab.Services["web"] = lab.Services["web"] with
+        {
+            Http = new HttpService { Routes = [new HttpRoute { Host = "web.test", Port = HttpBackend.Port }], MeshPorts = [HttpBackend.Port] },
+        };
+
+        // The lab's script would move the proxy to the host's namespace. It stays root, to load a managed build anywhere.
+        proxy ??= $"exec {Programs.Swarmnet} $(echo \"$@\" | sed 's/ --user=[0-9]*//')";
+        foreach (var binary in lab.Hosts.Select(host => host.Settings.Binary))
+            await File.WriteAllTextAsync(binary, (await File.ReadAllTextAsync(binary))
+                .Replace("exec ", $"if [ \"$1\" = proxy ]; then {proxy}; fi\nexec ", StringComparison.Ordinal));
+        return lab;
+    }
+
+    private static ImmutableArray<int> Proxies(LabHost host) => Programs.With($"proxy --directory={host.Settings.ProxyDirectory} ");
+
+    private sealed record Backend(LabTask Task, Process Server) : IAsyncDisposable
+    {
+        public static async Task<Backend> StartAsync(RouterLab lab, int host)
+        {
+            var task = await lab.StartAsync(host, "web", RouterLab.Network);
+            return new Backend(task, Process.Start("nsenter", [$"--net=/proc/{task.Process.Id}/ns/net", "env", "WHO=web", .. HttpBackend.Command]));
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            Server.Kill();
+            await Server.WaitForExitAsync();
+            Server.Dispose();
+        }
+    }
+}

@@ -1,0 +1,225 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Model;
+using Orchestrator.Networking.HelperProcess;
+using Orchestrator.Networking.Linux;
+using Orchestrator.Primitives;
+using Orchestrator.Serialization;
+
+namespace Orchestrator.Networking.Proxying;
+
+/// <summary>The daemon's side of the proxy: runs one while the node needs it, and keeps it configured.</summary>
+/// <param name="router">path of the router's namespace</param>
+internal sealed partial class ProxyKeeper(
+    NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
+    : IDisposable
+{
+    private const int MaxErrorLength = 1000;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private static readonly TimeSpan ResponseLimit = TimeSpan.FromSeconds(5);
+
+    /// <summary>Five times what loading one takes.</summary>
+    private static readonly TimeSpan CertificateLimit = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly string _directory = settings.ProxyDirectory;
+    private readonly string _configFile = Path.Combine(settings.ProxyDirectory, ProxyFiles.Config);
+    private readonly ProxyLauncher _launcher = new(settings.ProxyDirectory, time);
+    private readonly ProxyControl _control = new(settings.ProxyDirectory, time);
+    private readonly SemaphoreSlim _turn = new(1);
+
+    private NetworkWishes? _wishes;
+    private ProxyConfig _config = new();
+    private byte[] _bytes = [];
+
+    /// <summary>The configuration in the file and in all proxies; empty if that is unknown.</summary>
+    private byte[] _applied = [];
+    private bool? _hasTproxy;
+    private bool _isRemoved;
+    private int _pid;
+    private volatile MeshDiversion _mesh = MeshDiversion.None;
+    private volatile string _error = "";
+
+    /// <summary>The same object as long as the router's rules need no change.</summary>
+    internal MeshDiversion Mesh => _mesh;
+
+    /// <inheritdoc cref="NodeNetworking.ProxyError"/>
+    internal string Error => _error;
+
+    /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
+    internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
+
+    /// <summary>Adopts the mesh of a proxy that outlived the previous daemon, so that its rules stay.</summary>
+    internal async Task AdoptAsync(CancellationToken ct)
+    {
+        try
+        {
+            if (_launcher.IsWanted)
+                await DivertAsync(
+                    RecordSerializer.Deserialize<ProxyConfig>(await File.ReadAllBytesAsync(_configFile, ct)), ct);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            // The rules return with the first configuration.
+        }
+    }
+
+    /// <summary>
+    /// When it returns, every proxy has applied the configuration or was killed. Failures go to <see cref="Error"/>.
+    /// </summary>
+    /// <param name="wishes">their routes are in the kernel already</param>
+    internal async Task ApplyAsync(NetworkWishes wishes, CancellationToken ct)
+    {
+        await _turn.WaitAsync(ct);
+        try
+        {
+            if (!_isRemoved)
+                Report(await ReconcileAsync(wishes, ct));
+        }
+        catch (Exception e) when (!ct.IsCancellationRequested)
+        {
+            Report($"cannot configure the proxy: {e.Message}");
+            if (!_mesh.HasFailed)
+                _mesh = _mesh with { HasFailed = true };
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>The node leaves its cluster: kills all proxies and removes their files.</summary>
+    internal async Task RemoveAsync(CancellationToken ct)
+    {
+        await _turn.WaitAsync(ct);
+        try
+        {
+            _isRemoved = true;
+            await _launcher.StopAsync(kills: true, ct);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    public void Dispose() => _turn.Dispose();
+
+    /// <returns>the error to report</returns>
+    private async Task<string> ReconcileAsync(NetworkWishes wishes, CancellationToken ct)
+    {
+        if (!ReferenceEquals(wishes, _wishes))
+        {
+            _config = ProxyConfigs.Of(wishes);
+            (_wishes, _bytes) = (wishes, RecordSerializer.Serialize(_config));
+        }
+        if (_config.Services.IsEmpty)
+        {
+            (_mesh, _pid) = (MeshDiversion.None, 0);
+            await _launcher.StopAsync(kills: false, ct);
+            if (Directory.Exists(_directory))
+                await ConfigureAsync(ct);
+            return "";
+        }
+        Directory.CreateDirectory(settings.MemoryDirectory);
+        Directory.CreateDirectory(_directory, OwnerOnly);
+        Directory.CreateDirectory(settings.Directory);
+        var reports = await ConfigureAsync(ct);
+        var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
+        if (record.Pid != _pid && (_pid = record.Pid) != 0)
+            Running(logger, _pid);
+        if (record.Pid != 0)
+            await DivertAsync(_config, ct);
+        else if (!_mesh.HasFailed || !_mesh.Targets.IsEmpty)
+            _mesh = MeshDiversion.None with { HasFailed = true };
+        return record.Error.Length > 0
+            ? record.Error
+            : string.Join("; ", reports.Where(report => !report.IsDraining).SelectMany(report => report.Problems));
+    }
+
+    /// <summary>Without a new configuration, it only checks that the proxies respond.</summary>
+    private async Task<ImmutableArray<ProxyReport>> ConfigureAsync(CancellationToken ct)
+    {
+        if (_applied.AsSpan().SequenceEqual(_bytes) && File.Exists(_configFile))
+            return await SendAsync(new ProxyRequest(), ct);
+        _applied = [];
+        ImmutableArray<ProxyReport> reports;
+        try
+        {
+            // First: a proxy that starts now reads the file after it has opened its socket, so it misses nothing.
+            DurableFile.Replace(_configFile, _bytes);
+        }
+        finally
+        {
+            reports = await SendAsync(new ProxyRequest { Config = _config }, ct);
+        }
+        _applied = _bytes;
+        return reports;
+    }
+
+    private async Task<ImmutableArray<ProxyReport>> SendAsync(ProxyRequest request, CancellationToken ct) =>
+    [
+        .. (await Task.WhenAll(ProxyProcesses.In(_directory).Select(pid => SendOrKillAsync(pid, request, ct))))
+            .OfType<ProxyReport>(),
+    ];
+
+    /// <summary>Tries twice, because the first timeout may come from a pause of this daemon or of the host.</summary>
+    private async Task<ProxyReport?> SendOrKillAsync(int pid, ProxyRequest request, CancellationToken ct)
+    {
+        var limit = ResponseLimit + (CertificateLimit * _config.Certificates.Length);
+        var reason = "its control socket is closed";
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            try
+            {
+                if (await _control.SendAsync(pid, request, limit, ct) is { } report)
+                    return report;
+            }
+            catch (Exception e) when (e is NetworkException or InvalidDataException)
+            {
+                reason = e.Message;
+            }
+            await Task.Delay(RetryPause, time, ct);
+            if (!ProxyProcesses.IsRunning(pid, _directory))
+                return null;
+        }
+        Killed(logger, pid, reason);
+        DetachedProgram.Kill(pid);
+        for (var start = time.GetTimestamp();
+            ProxyProcesses.IsRunning(pid, _directory) && time.GetElapsedTime(start) < ResponseLimit;)
+            await Task.Delay(RetryPause, time, ct);
+        return null;
+    }
+
+    private async Task DivertAsync(ProxyConfig config, CancellationToken ct)
+    {
+        var targets = ProxyConfigs.MeshTargets(config.Services).ToImmutableHashSet();
+        if (!_mesh.HasFailed && targets.SetEquals(_mesh.Targets))
+            return;
+        if (_hasTproxy is null && !targets.IsEmpty
+            && (_hasTproxy = await ProxyRules.HasTproxyAsync(programs, settings.HasIpv6, ct)) == false)
+            NoTproxy(logger);
+        _mesh = new MeshDiversion(targets, _hasTproxy == true);
+    }
+
+    private void Report(string error)
+    {
+        error = error.Length > MaxErrorLength ? error[..MaxErrorLength] + " …" : error;
+        if (error.Length > 0 && error != _error)
+            Failing(logger, error);
+        _error = error;
+    }
+
+    [LoggerMessage(LogLevel.Information, "The proxy runs as process {Pid}")]
+    private static partial void Running(ILogger logger, int pid);
+
+    [LoggerMessage(LogLevel.Warning, "Killing the unresponsive proxy {Pid}: {Reason}")]
+    private static partial void Killed(ILogger logger, int pid, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "Domains or the mesh may not work on this node: {Reason}")]
+    private static partial void Failing(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Warning,
+        "The kernel lacks the module nft_tproxy, so mesh connections are refused while the proxy restarts")]
+    private static partial void NoTproxy(ILogger logger);
+}

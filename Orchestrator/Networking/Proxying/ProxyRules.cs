@@ -1,0 +1,83 @@
+using Orchestrator.Model;
+using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Routing;
+
+namespace Orchestrator.Networking.Proxying;
+
+/// <summary>A port of a virtual address whose connections go through the proxy.</summary>
+internal readonly record struct MeshTarget(string Address, int Port);
+
+/// <summary>The mesh connections that the router may send to the proxy.</summary>
+/// <param name="Targets">those that the proxy already knows</param>
+/// <param name="HasTproxy">the kernel can skip the proxy while it does not listen</param>
+internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool HasTproxy)
+{
+    internal static MeshDiversion None { get; } = new([], HasTproxy: false);
+
+    /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
+    internal bool HasFailed { get; init; }
+}
+
+/// <summary>The router's rules that lead to the proxy.</summary>
+internal static class ProxyRules
+{
+    /// <summary>The ports of the proxy's listeners in the router.</summary>
+    internal const string HttpPort = "8000";
+    internal const string HttpsPort = "8001";
+    internal const string MeshPort = "8003";
+    internal const string Listeners = $"{HttpPort}, {HttpsPort}, {MeshPort}";
+
+    private static readonly ImmutableArray<string> Probe = ["unshare", "--net", "--", "nft", "-f", "-"];
+
+    /// <summary>The host's TCP ports that the gateway needs. Port 443 stays free if no domain uses TLS.</summary>
+    internal static ImmutableArray<uint> GatewayPorts(NetworkView view)
+    {
+        var routes = view.Services.Values.SelectMany(service => service.Http?.Routes ?? []);
+        return routes.Any(route => route.Tls != CertificateSource.None) ? [80, 443]
+            : routes.Any() ? [80]
+            : [];
+    }
+
+    /// <param name="port">one of <see cref="GatewayPorts"/></param>
+    internal static string Gateway(uint port)
+    {
+        var listener = port == 80 ? HttpPort : HttpsPort;
+        return $"meta nfproto ipv4 meta l4proto tcp dnat {To("ip", listener)}\n"
+            + $"meta nfproto ipv6 meta l4proto tcp dnat {To("ip6", listener)}";
+    }
+
+    /// <summary>
+    /// <c>tproxy</c> matches only while a transparent socket listens. Without a proxy, a connection therefore reaches
+    /// the chain's next rule, and the kernel balances it.
+    /// </summary>
+    /// <param name="ip"><c>ip</c> or <c>ip6</c></param>
+    internal static string Mesh(int port, string ip, bool hasTproxy) =>
+        $"tcp dport {port} {(hasTproxy ? $"tproxy {To(ip, MeshPort)} " : "")}dnat {To(ip, MeshPort)}\n";
+
+    /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
+    internal static async Task<bool> HasTproxyAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct)
+    {
+        var rules = Mesh(80, "ip", hasTproxy: true) + (hasIpv6 ? Mesh(80, "ip6", hasTproxy: true) : "");
+        try
+        {
+            await programs.RunAsync("", Probe, $$"""
+                table inet probe {
+                  chain balance { type nat hook prerouting priority dstnat;
+                    {{rules}}
+                  }
+                }
+
+                """, ct);
+            return true;
+        }
+        catch (NetworkException)
+        {
+            return false;
+        }
+    }
+
+    internal static string Listener(string ip, string port) =>
+        ip == "ip" ? $"{OverlayAddresses.Router4}:{port}" : $"[{OverlayAddresses.Router6}]:{port}";
+
+    private static string To(string ip, string port) => $"{ip} to {Listener(ip, port)}";
+}
