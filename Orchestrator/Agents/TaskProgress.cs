@@ -58,6 +58,8 @@ public static class TaskProgress
     /// </param>
     public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found)
     {
+        if (call is ScanPorts scan)
+            return PortDetector.After(view, scan, found?.Listening ?? []);
         if (call is Step.Probe probe)
             return view.Seen is ContainerFinding.Seen seen
                 ? view with { Seen = seen with { ProbedAt = probe.At, Answers = found is not null } }

@@ -55,6 +55,9 @@ public sealed record TaskRecord
     /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
     [Key(15)] public string Boot { get; init; } = "";
 
+    /// <summary>Null unless the task's port is detected and it has listened on one.</summary>
+    [Key(16)] public PortScan? Scan { get; init; }
+
     public TaskId TaskId => Assignment.TaskId;
 
     public TimeSpan Grace => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
@@ -116,5 +119,6 @@ public sealed record TaskRecord
         || (Status.State == known.State
             && Status.Error == known.Error
             && Status.Message == known.Message
+            && Status.Detected == known.Detected
             && Status.Container == known.Container);
 }

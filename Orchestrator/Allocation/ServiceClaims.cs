@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
@@ -16,7 +17,8 @@ public static class ServiceClaims
     {
         service = null;
         var own = state.In(wanted.Namespace);
-        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec);
+        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec)
+            ?? RouteAdmission.Check(own, wanted)?.Message;
         if (problem is not null || !PublishedPorts.TryChoose(state.Unscoped, wanted, out var ports, out problem)
             || !TryFindAddresses(state, wanted, out var addresses, out problem))
             return false;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Audit;
 using Orchestrator.Api.Logs;
+using Orchestrator.Api.Routes;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -17,6 +18,9 @@ public sealed record ManagerContext(
     public required ITaskStats Stats { get; init; }
 
     public required INodeStreams Streams { get; init; }
+
+    /// <summary>Resolves the hosts of domains for diagnosis.</summary>
+    public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
 
     /// <summary>The state as the caller's namespace sees it; the whole state for cluster-level work.</summary>
     public StateSnapshot State => IsScoped ? Store.Current.In(Namespace) : Store.Current;

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -33,6 +34,10 @@ internal static class AffectedNodes
                     ?? before.Volumes.GetValueOrDefault(key.Key)) is { } volume:
                     nodes.Add(volume.NodeId);
                     break;
+                case Table.Services when HasOtherPortDetection(before, change.Snapshot, new ServiceId(key.Key)):
+                    nodes.UnionWith(
+                        change.Snapshot.TasksOf(new(key.Key)).Values.Select(task => task.NodeId).OfType<NodeId>());
+                    break;
                 case Table.Tasks when NodeOf(before, change.Snapshot, key.Key) is { } node:
                     nodes.Add(node);
                     break;
@@ -45,6 +50,13 @@ internal static class AffectedNodes
     private static bool HasOtherApiEndpoint(AccessSettings? before, AccessSettings? after) =>
         before is not null && after is not null
         && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
+
+    private static bool HasOtherPortDetection(StateSnapshot before, StateSnapshot after, ServiceId id) =>
+        before.Service(id) is { } old && after.Service(id) is { } now
+        && (Differs(old, now, old.TemplateRevision) || Differs(old, now, now.TemplateRevision));
+
+    private static bool Differs(Service old, Service now, ulong revision) =>
+        TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(now, revision);
 
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives.Collections;
@@ -9,13 +10,17 @@ namespace Orchestrator.Dispatching;
 
 /// <summary>
 /// What a node's agent has been told: its tasks as they were then. What a task runs never changes and its status comes
-/// from the agent itself, so the desired state is all that can differ; how long it may take to stop is told with that.
+/// from the agent itself, so only the desired state and the port detection can differ. The stop grace period is sent
+/// with them.
 /// </summary>
 /// <param name="Tasks">of the node</param>
 /// <param name="Held">those that were told to run on, whatever was wanted of them</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
 {
     public static AssignmentView Nothing { get; } = new(TaskMap.Empty, []);
+
+    /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
+    public SortedMap<PortDetection> Detection { get; init; } = SortedMap<PortDetection>.Empty;
 }
 
 /// <summary>The tasks to send and to withdraw, and what the agent knows then.</summary>
@@ -46,6 +51,9 @@ internal static class AssignmentDiff
         var held = view.Held;
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
         var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
+        var (detection, redetected) = DetectionOf(view, state, tasks);
+        if (redetected.Count > 0)
+            changed = changed.Union(redetected).Order(StringComparer.Ordinal);
         // What is held may be let go without a change.
         foreach (var key in held.IsEmpty ? changed : changed.Union(held).Order(StringComparer.Ordinal))
         {
@@ -55,7 +63,7 @@ internal static class AssignmentDiff
             held = runsOn ? held.Add(key) : held.Remove(key);
             if (task is null && told is not null)
                 removed.Add(new TaskId(key));
-            else if (ToldOf(task, runsOn) is { } desired && desired != told)
+            else if (ToldOf(task, runsOn) is { } desired && (desired != told || redetected.Contains(key)))
             {
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = isOlderAgent && desired < TaskState.Shutdown
@@ -63,8 +71,37 @@ internal static class AssignmentDiff
                 put.Add(assignment with { Desired = mustStop ? TaskState.Shutdown : desired });
             }
         }
-        return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), new AssignmentView(tasks, held));
+        return new AssignmentDelta(
+            put.ToImmutable(), removed.ToImmutable(), new AssignmentView(tasks, held) { Detection = detection });
     }
+
+    /// <returns>the view's next detection modes, and the tasks whose mode has changed</returns>
+    private static (SortedMap<PortDetection> Modes, ImmutableHashSet<string> Changed) DetectionOf(
+        AssignmentView view, StateSnapshot state, TaskMap tasks)
+    {
+        if (view.Detection.IsEmpty && !RouteIndex.HasRoutes(state))
+            return (view.Detection, []);
+        var (modes, changed) = (view.Detection.ToBuilder(), ImmutableHashSet<string>.Empty);
+        foreach (var key in view.Detection.Keys.Where(key => !tasks.ContainsKey(key)))
+            modes.Remove(key);
+        foreach (var (key, task) in tasks)
+        {
+            var mode = DetectionOf(state, task);
+            if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
+                continue;
+            changed = changed.Add(key);
+            if (mode == PortDetection.None)
+                modes.Remove(key);
+            else
+                modes[key] = mode;
+        }
+        return (modes.ToImmutable(), changed);
+    }
+
+    /// <summary>A task without addresses may share the host's network, whose ports are not the task's.</summary>
+    private static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) => task.Addresses.IsEmpty
+        ? PortDetection.None
+        : TargetPorts.DetectionOf(state.Service(task.ServiceId), task.Revision);
 
     /// <summary>
     /// The state that the agent is told to bring the task to. That it is to end by itself is nothing to its node.
@@ -132,6 +169,8 @@ internal static class AssignmentDiff
             NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network
                 ?? "",
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
+            PortDetection = DetectionOf(state, task),
+            HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.AllDeclared(service.Spec) : [],
         };
     }
 }

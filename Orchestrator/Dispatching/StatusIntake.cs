@@ -246,7 +246,14 @@ internal static class StatusDecision
         Message = Limited(status.Message),
         Error = Limited(status.Error),
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
+        Detected = level < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
+        {
+            Exposed = IsPort(detected.Exposed) ? detected.Exposed : 0,
+            Listening = [.. detected.Listening.Where(IsPort).Take(DetectedPorts.MaxListening)],
+        },
     };
+
+    private static bool IsPort(int number) => number is > 0 and <= ushort.MaxValue;
 
     private static string Limited(string text)
     {

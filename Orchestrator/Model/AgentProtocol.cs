@@ -174,6 +174,12 @@ public sealed record Assignment
 
     [Key(19)] public HostRestrictions Restrictions { get; init; }
 
+    /// <summary>Unlike most fields, it can change while the task runs.</summary>
+    [Key(20)] public PortDetection PortDetection { get; init; }
+
+    /// <summary>The declared ports for domains and the mesh. A starting task is awaited on them.</summary>
+    [Key(21)] public ImmutableArray<int> HttpPorts { get; init; } = [];
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

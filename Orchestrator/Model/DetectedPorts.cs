@@ -15,8 +15,22 @@ public sealed record DetectedPorts
     /// <summary>Ascending, without ports that are bound only to a loopback address.</summary>
     [Key(1)] public ImmutableArray<int> Listening { get; init; } = [];
 
+    public static string Ambiguity(IEnumerable<int> ports) =>
+        $"the port for the domains is ambiguous: the task listens on {string.Join(", ", ports)}; set --domain-port";
+
     public bool Equals(DetectedPorts? other) =>
         other is not null && Exposed == other.Exposed && Listening.AsSpan().SequenceEqual(other.Listening.AsSpan());
 
     public override int GetHashCode() => HashCode.Combine(Exposed, Listening.Length);
+}
+
+/// <summary>Whether a node reports the <see cref="DetectedPorts"/> of a task.</summary>
+public enum PortDetection
+{
+    None = 0,
+
+    Reported = 1,
+
+    /// <summary>The task is part of an update, and does not count as running before its port is clear.</summary>
+    Required = 2,
 }

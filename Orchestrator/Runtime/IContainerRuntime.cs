@@ -216,6 +216,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// </summary>
     public ImmutableArray<uint> Exposed { get; init; } = [];
 
+    /// <summary>TCP ports on which it accepts connections from others; set by the agent's port scan only.</summary>
+    public ImmutableArray<uint> Listening { get; init; } = [];
+
     /// <summary>What its users should know of its preparation; empty for nothing, and when it is only looked at.
     /// </summary>
     public string Notice { get; init; } = "";

@@ -1,5 +1,6 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 
@@ -29,9 +30,11 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
     public ImmutableArray<NetworkAddress> Take(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];
 
-    /// <summary>The service that has the port on every node, whatever the address.</summary>
+    /// <summary>The service that has the port on every node, whatever the address. Domains have 80 and 443.</summary>
     public Service? PublisherOf(HostPort port) =>
         state.Claims.TryGetValue(Claim.Port(port.Protocol, port.Number), out var owner)
             ? state.Service(new ServiceId(owner))
-            : null;
+            : port is { Protocol: PortProtocol.Tcp, Number: GatewayRules.HttpPort or GatewayRules.HttpsPort }
+                ? RouteIndex.Of(state).AnyOwner()
+                : null;
 }

@@ -76,6 +76,7 @@ public static class Claim
         ServiceRevision revision => OfSources(revision.Spec, revision.Key),
         ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),
         AttachedContainer container => OfAddresses([container.Address]),
+        StandaloneContainer container => RouteIndex.ClaimsOf(container),
         _ => [],
     };
 
@@ -91,7 +92,7 @@ public static class Claim
             yield return claim;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
-        foreach (var claim in OfSources(service.Spec, service.Key))
+        foreach (var claim in OfSources(service.Spec, service.Key).Concat(RouteIndex.ClaimsOf(service)))
             yield return claim;
     }
 

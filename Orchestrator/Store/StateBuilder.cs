@@ -64,6 +64,14 @@ internal sealed class StateBuilder
         return null;
     }
 
+    /// <summary>Refuses routes that conflict with others. Not for loading, which must accept what was stored.</summary>
+    public Refusal? CheckRoutes(IStoreObject? old, IStoreObject value) =>
+        Level >= Formats.Gateway && value is Service service && RouteIndex.IsAffected((Service?)old, service)
+        && new RouteIndex(_claims.ToImmutable(), (table, key) => TryFind(table, key, out var found) ? found : null)
+            .ConflictOf(service) is not null
+            ? new Refusal(RefusalKind.Stale, $"the routes of {Table.Services}/{service.Key}")
+            : null;
+
     /// <summary>The state that consists of these objects, parents before children.</summary>
     /// <returns>why they do not fit together; null when they do</returns>
     public Refusal? Load(ImmutableArray<IStoreObject> objects)
@@ -83,6 +91,8 @@ internal sealed class StateBuilder
     public Refusal? Delete(Table table, IStoreObject stored)
     {
         if ((stored is ServiceRevision revision && IsUsed(revision))
+            || (Level >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
+                && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name)))
             || (Claim.On(stored) is { } use && _claims.HasAny(use)))
             return new Refusal(RefusalKind.InUse, $"{table}/{stored.Key}");
         Forget(table, stored);

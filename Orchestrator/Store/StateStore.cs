@@ -138,8 +138,8 @@ public sealed class StateStore : IStateMachine
     private static Refusal? Make(
         StateBuilder builder, Change change, IStoreObject? stored, ulong index) => change.Kind switch
     {
-        ChangeKind.Put when change.Value is { } value =>
-            builder.Put(change.Table, stored, value, value.Meta with { Version = index }),
+        ChangeKind.Put when change.Value is { } value => builder.CheckRoutes(stored, value)
+            ?? builder.Put(change.Table, stored, value, value.Meta with { Version = index }),
         ChangeKind.Delete => builder.Delete(change.Table, stored!),
         ChangeKind.Require => null,
         _ => throw new InvalidDataException($"log entry {index} contains an unknown kind of change: {change.Kind}"),

@@ -46,19 +46,11 @@ internal static class HttpServices
     }
 
     /// <summary>Its domains, then its redirects.</summary>
-    public static ImmutableArray<HttpRoute> RoutesOf(StateSnapshot state, Service service)
-    {
-        var domains = GatewayOptions.Domains.Of(service.Spec);
-        if (domains.IsEmpty)
-            return [];
-        return
-        [
-            .. domains
-                .Concat(GatewayOptions.Redirects.Of(service.Spec)
-                    .Select(route => route.RedirectTo.Length > 0 ? route : route with { RedirectTo = domains[0].Host }))
-                .Select(route => route with { Tls = CertificateSources.Of(state, service, route.Host) }),
-        ];
-    }
+    public static ImmutableArray<HttpRoute> RoutesOf(StateSnapshot state, Service service) =>
+    [
+        .. GatewayOptions.RoutesOf(service.Spec)
+            .Select(route => route with { Tls = CertificateSources.Of(state, service, route.Host) }),
+    ];
 
     /// <summary>The <see cref="RoutedTask.HttpPort"/> of a task.</summary>
     /// <returns>0 if the service has no domain that needs it, or if the port is unknown or ambiguous</returns>

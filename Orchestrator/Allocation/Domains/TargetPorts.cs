@@ -18,6 +18,21 @@ internal static class TargetPorts
     /// <summary>Only the nodes can find the port.</summary>
     public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
 
+    /// <summary>The same for all tasks of one revision.</summary>
+    public static PortDetection DetectionOf(Service? service, ulong revision) =>
+        service is null || !NeedsDetection(service.Spec) ? PortDetection.None
+        : revision == service.TemplateRevision && service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true }
+            ? PortDetection.Required
+        : PortDetection.Reported;
+
+    /// <summary>The declared ports that receive requests from the proxy.</summary>
+    public static ImmutableArray<int> AllDeclared(ServiceSpec spec) =>
+        !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec) ? [] :
+        [
+            .. GatewayOptions.Domains.Of(spec).Select(route => route.Port).Append(IsNeeded(spec) ? Declared(spec) : 0)
+                .Concat(HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort)).Where(port => port > 0).Distinct(),
+        ];
+
     /// <returns>0 if the spec does not determine the port</returns>
     public static int Declared(ServiceSpec spec) =>
         GatewayOptions.Port.Of(spec)
@@ -43,7 +58,7 @@ internal static class TargetPorts
     /// The ports on which any running replica of the task's revision listens. Replicas that were observed at different
     /// points of their start therefore get the same port.
     /// </summary>
-    public static IEnumerable<int> Listening(StateSnapshot state, ServiceTask task) =>
+    private static IEnumerable<int> Listening(StateSnapshot state, ServiceTask task) =>
         ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
             .Where(one => one.Status.State == TaskState.Running)
             .SelectMany(one => (one.Status.Detected?.Listening ?? []).Select(port => (one.Revision, Port: port)))

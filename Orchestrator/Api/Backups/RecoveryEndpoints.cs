@@ -7,6 +7,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Routes;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Security;
 using Orchestrator.Security.Access;
@@ -38,7 +39,11 @@ internal sealed class RecoveryEndpoints(ApiContext context)
                 .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))
             : [];
-        IReadOnlyList<FindingDto> findings = [.. Diagnosis.Of(facts).Concat(ofCluster).Select(FindingMapper.Write)];
+        var ofDomains = context.Manager is { Store.Current: var current } manager
+            ? await DomainDiagnosis.RunAsync(manager, current, current.Services.Values, http.RequestAborted)
+            : [];
+        IReadOnlyList<FindingDto> findings =
+            [.. Diagnosis.Of(facts).Concat(ofCluster).Concat(ofDomains).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
     }
 

@@ -36,6 +36,9 @@ public sealed record ServiceExplanationDto
     /// <summary>Nodes on which a port that is published on every node does not lead to it; null when there is none.
     /// </summary>
     public IReadOnlyList<ClosedPortsDto>? Closed { get; set; }
+
+    /// <summary>Whether its domains work, and why not; null if it has none.</summary>
+    public IReadOnlyList<FindingDto>? Domains { get; set; }
 }
 
 public sealed record FailingTaskDto

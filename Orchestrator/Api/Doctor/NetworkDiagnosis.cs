@@ -21,7 +21,7 @@ internal static class NetworkDiagnosis
     public static IEnumerable<Finding> Of(StateSnapshot state, NodeId? examined = null)
     {
         if (state.Cluster is not { } cluster || state.Networks.Values.All(network => network.Spec.Ingress)
-            && state.Services.Values.All(service => service.IngressPorts.IsEmpty))
+            && state.Services.Values.All(service => service.IngressPorts.IsEmpty) && !RouteIndex.HasRoutes(state))
             return OfRoutes(state);
         return
         [

@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Routes;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
@@ -28,21 +30,22 @@ internal sealed class ExplainEndpoints(ApiContext context)
     private DateTimeOffset Now => context.Time.GetUtcNow();
 
     /// <summary>What waits of its newest template, else of an older one, else what would come next.</summary>
-    private Task ExplainServiceAsync(HttpContext http)
+    private async Task ExplainServiceAsync(HttpContext http)
     {
-        var state = context.RequireManager(http).State;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         var service = Lookups.Service(state, http.RouteText("id"));
         WaitingTasks[] all = [.. WaitingTasks.Of(state, service.Id)];
         var waiting = all.FirstOrDefault(tasks => tasks.Revision.Number == service.TemplateRevision)
             ?? all.FirstOrDefault();
         var revision = waiting?.Revision ?? state.Revision(service.Id, service.TemplateRevision)
             ?? throw ApiException.Missing($"service {service.Id} has no revision {service.TemplateRevision}");
-        return Respond.JsonAsync(
-            http,
-            ExplainMapper.Write(
-                state, service, waiting, new Explainer(state, Now).Explain(revision),
-                FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service)),
-            WireJson.Default.ServiceExplanationDto);
+        var explanation = ExplainMapper.Write(
+            state, service, waiting, new Explainer(state, Now).Explain(revision),
+            FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
+        var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
+        explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
+        await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
     }
 
     private static ServiceTask[] UnreadyTasks(StateSnapshot state, Service service) =>

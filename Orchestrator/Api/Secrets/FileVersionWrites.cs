@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
@@ -51,6 +52,10 @@ internal static class FileVersionWrites
                 newest = present.Id;
                 return TaskFileWrites.Relabelled(present, wanted.Labels, now);
             }
+            if (wanted is Secret secret && DomainSecrets.UsersOf(state, secret).Any()
+                && (DomainSecrets.RotationProblem(state, secret) ?? OwnCertificates.RotationProblem(
+                    state, secret with { Id = id }, now)) is { } problem)
+                throw ApiException.Bad(problem);
             newest = id;
             return FileVersions.Succession(state, present, wanted with { Id = id }, now);
         }, ct);

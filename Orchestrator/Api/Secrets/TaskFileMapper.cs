@@ -1,4 +1,5 @@
 using Orchestrator.Allocation;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
@@ -74,6 +75,9 @@ internal static class TaskFileMapper
                 Current = !version.IsReplaced,
                 Running = revisions[version.Id].Sum(revision => RunningOf(state, revision)),
                 Services = [.. ServiceFiles.UsersOf(state, version).Select(service => User(service, version))
+                    .UnionBy(
+                        DomainSecrets.UsersOf(state, version).Select(user => new FileUserDto { Name = user.Spec.Name }),
+                        user => user.Name)
                     .OrderBy(user => user.Name, StringComparer.Ordinal)],
             }),
         ];

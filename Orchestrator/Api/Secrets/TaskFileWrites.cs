@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Orchestrator.Allocation;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
@@ -54,8 +55,8 @@ internal static class TaskFileWrites
             TaskFile[] all = [.. FileVersions.Of(state, file)];
             string[] users =
             [
-                .. all.SelectMany(one => ServiceFiles.UsersOf(state, one)).Select(service => service.Spec.Name)
-                    .Distinct().Order(StringComparer.Ordinal),
+                .. all.SelectMany(one => ServiceFiles.UsersOf(state, one).Concat(DomainSecrets.UsersOf(state, one)))
+                    .Select(service => service.Spec.Name).Distinct().Order(StringComparer.Ordinal),
             ];
             return users.Length == 0
                 ? all.Select(Change.Delete)

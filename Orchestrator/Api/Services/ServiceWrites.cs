@@ -1,4 +1,5 @@
 using Orchestrator.Allocation;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Images;
@@ -56,7 +57,7 @@ internal static class ServiceWrites
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
         DependencyValidator.CheckRing(asked, state);
-        return Revisions.First(state, Connected(state, asked, out var growth)).AddRange(growth);
+        return Revisions.First(state, Connected(state, asked, asked.Meta.CreatedAt, out var more)).AddRange(more);
     }
 
     /// <summary>What older managers cannot read or do.</summary>
@@ -79,13 +80,20 @@ internal static class ServiceWrites
     }
 
     /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
-    private static Service Connected(StateSnapshot state, Service service, out ImmutableArray<Change> growth)
+    /// <param name="more">goes last in the transaction</param>
+    private static Service Connected(
+        StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
     {
         RequireOwnVolumes(service);
-        service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        return ServiceClaims.TryAllocateGrowing(state, service, out var connected, out growth, out var problem)
-            ? connected
-            : throw AllocationError(problem, PublishedPorts.FindConflict(state, service));
+        service = service with { Spec = DomainSecrets.Resolve(state, ServiceNetworks.Resolve(state, service.Spec)) };
+        if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
+            throw RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem
+                ? new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null }
+                : AllocationError(problem, PublishedPorts.FindConflict(state, service));
+        if (OwnCertificates.Problem(state, service.Spec, now) is { } certificate)
+            throw ApiException.Bad(certificate);
+        more = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
+        return connected;
     }
 
     /// <summary>The agent checks the names again after it has expanded their templates.</summary>
@@ -219,7 +227,7 @@ internal static class ServiceWrites
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckRing(next, state);
-        return Revisions.Next(state, old, Connected(state, next, out var growth), begins, message, now).Concat(growth);
+        return Revisions.Next(state, old, Connected(state, next, now, out var more), begins, message, now).Concat(more);
     }
 
     private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>

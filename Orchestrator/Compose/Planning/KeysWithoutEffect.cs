@@ -35,7 +35,6 @@ internal static class KeysWithoutEffect
         ("develop", NoNeed),
         ("device_cgroup_rules", OnNodes),
         ("domainname", "use a fully qualified name, such as hostname: web.example.com"),
-        ("expose", "services on the same network reach each other on all ports"),
         ("external_links", "attach both to the same external network, where they reach each other by name"),
         ("gpus", "declare a generic resource on the nodes, and use deploy: { resources: { reservations: { "
             + "generic_resources: [{ discrete_resource_spec: { kind: gpu, value: 1 } }] } } }"),

@@ -27,6 +27,9 @@ internal sealed class ServiceChoice
 
     public IReadOnlyDictionary<string, Section> Wanted => _wanted;
 
+    /// <summary>Also true for a service whose profile is not enabled.</summary>
+    public bool Defines(string key) => _profiles.ContainsKey(key);
+
     /// <returns>what is wrong with naming this service in another; null when nothing is</returns>
     public string? ProblemOf(string key)
     {

@@ -41,6 +41,7 @@ internal static class ServicePlanner
             RollbackConfig = deployment.Update("rollback_config", "pause", "continue"),
             EndpointSpec = new EndpointSpecDto { Mode = deployment.EndpointMode, Ports = connections.Ports },
         };
+        spec.Labels = ServiceDomains.Complete(spec, service, stack);
         var build = ServiceBuild.Of(service, container.Image, stack);
         KeysWithoutEffect.Warn(service);
         deployment.Close();

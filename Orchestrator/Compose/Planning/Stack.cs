@@ -1,4 +1,5 @@
 using Orchestrator.Compose.Reading;
+using Orchestrator.Model.Options;
 
 namespace Orchestrator.Compose.Planning;
 
@@ -35,6 +36,12 @@ internal sealed class Stack
 
     /// <summary>By image name: services may share a build.</summary>
     public Dictionary<string, PlannedBuild> BuiltImages { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>By host and path: the section of the service that has the route.</summary>
+    public Dictionary<string, string> RouteOwners { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>By host.</summary>
+    public Dictionary<string, TlsMode> TlsModes { get; } = new(StringComparer.Ordinal);
 
     /// <inheritdoc cref="StackPlan.LocalFolders"/>
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);

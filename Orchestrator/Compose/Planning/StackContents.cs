@@ -52,6 +52,15 @@ internal sealed class StackContents
         return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
     }
 
+    /// <summary>Resolves a name in a label, and marks its object as used. An unknown name is kept.</summary>
+    public string NameInCluster(string key)
+    {
+        if (!_known.TryGetValue(key, out var content))
+            return key;
+        _used.Add(key);
+        return content.Name;
+    }
+
     private static void Add(List<NamedFile> references, NamedFile? reference)
     {
         if (reference is not null)

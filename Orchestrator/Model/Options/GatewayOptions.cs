@@ -22,7 +22,10 @@ public static class GatewayOptions
     private const int MaxItems = 100;
 
     public static readonly ServiceOption<ImmutableArray<HttpRoute>> Domains = new(
-        "swarmnet.domain", ItemList("domain", ParseDomain, "HOST[/PATH][=PORT]", MaxDomains))
+        "swarmnet.domain", ItemList("domain", ParseDomain, "HOST[/PATH][=PORT]", MaxDomains) with
+        {
+            ItemKey = RouteKey,
+        })
     {
         Flag = "--domain",
         Help = "Domain to serve over HTTPS on every node: shop.example.com, *.example.com or example.com/api=8080",
@@ -44,7 +47,10 @@ public static class GatewayOptions
     };
 
     public static readonly ServiceOption<ImmutableArray<string>> Certificates = new(
-        "swarmnet.domain.certificate", ItemList("secret", NonEmpty, "secret names", MaxItems))
+        "swarmnet.domain.certificate", ItemList("secret", NonEmpty, "secret names", MaxItems) with
+        {
+            ItemKey = name => name.ToLowerInvariant(),
+        })
     {
         Flag = "--domain-certificate",
         Help = "Secret with a PEM certificate chain, its private key, or both",
@@ -58,7 +64,10 @@ public static class GatewayOptions
 
     /// <summary>An empty <see cref="HttpRoute.RedirectTo"/> stands for the service's first domain.</summary>
     public static readonly ServiceOption<ImmutableArray<HttpRoute>> Redirects = new(
-        "swarmnet.domain.redirect", ItemList("host", ParseRedirect, "HOST[=TARGET_HOST]", MaxDomains))
+        "swarmnet.domain.redirect", ItemList("host", ParseRedirect, "HOST[=TARGET_HOST]", MaxDomains) with
+        {
+            ItemKey = RouteKey,
+        })
     {
         Flag = "--domain-redirect",
         Help = "Host to redirect to the first domain or to another host: www.example.com or old.example=new.example",
@@ -87,7 +96,10 @@ public static class GatewayOptions
     };
 
     public static readonly ServiceOption<ImmutableArray<string>> AllowedClients = new(
-        "swarmnet.domain.allow-ip", ItemList("cidr", ParseCidr, "IP addresses or CIDR ranges", MaxDomains))
+        "swarmnet.domain.allow-ip", ItemList("cidr", ParseCidr, "IP addresses or CIDR ranges", MaxDomains) with
+        {
+            ItemKey = item => ParseCidr(item) ?? item,
+        })
     {
         Flag = "--domain-allow-ip",
         Help = "Client address or CIDR range that may access the domains; all if not set",
@@ -107,6 +119,33 @@ public static class GatewayOptions
         StickyCookie,
     ];
 
+    /// <summary>The domains, then the redirects with their targets. The certificate sources are not set.</summary>
+    public static IEnumerable<HttpRoute> RoutesOf(ServiceSpec spec) => Domains.Of(spec) is [var first, ..] domains
+        ? domains.Concat(Redirects.Of(spec)
+            .Select(route => route.RedirectTo.Length > 0 ? route : route with { RedirectTo = first.Host }))
+        : [];
+
+    public static string NameOf(HttpRoute route) => route.Host + route.Path;
+
+    public static string UrlOf(HttpRoute route, TlsMode tls) =>
+        $"{(tls == TlsMode.Off ? "http" : "https")}://{NameOf(route)}";
+
+    /// <summary>The names of the secrets that the domains use.</summary>
+    public static IEnumerable<string> SecretsOf(ServiceSpec spec) =>
+        !Domains.IsSet(spec) ? []
+        : BasicAuth.Of(spec) is { Length: > 0 } name ? Certificates.Of(spec).Append(name)
+        : Certificates.Of(spec);
+
+    public static ImmutableSortedDictionary<string, string> RenameSecrets(
+        ImmutableSortedDictionary<string, string> labels, Func<string, string> rename)
+    {
+        if (BasicAuth.Read(labels) is { Length: > 0 } name)
+            labels = labels.SetItem(BasicAuth.Label, rename(name));
+        return Certificates.Read(labels) is { IsEmpty: false } names
+            ? labels.SetItem(Certificates.Label, string.Join(',', names.Select(rename)))
+            : labels;
+    }
+
     /// <summary>The tasks are on the ingress network only because the service has a domain.</summary>
     public static bool ChangesNetworks(ServiceSpec spec) =>
         spec is { Template.Networks.IsEmpty: true, Namespace.Length: 0 } && Domains.IsSet(spec)
@@ -120,6 +159,8 @@ public static class GatewayOptions
         : IPAddress.TryParse(text, out var address) && !text.Contains('[')
             ? new IPNetwork(address, address.GetAddressBytes().Length * 8).ToString()
             : null;
+
+    private static string RouteKey(string item) => ParseDomain(item.Split('=')[0]) is { } route ? NameOf(route) : item;
 
     private static HttpRoute? ParseDomain(string text)
     {

@@ -31,6 +31,8 @@ internal static class ExplanationText
         DecisionText.Write(run.Out, service.Next);
         if (service.Closed is { Count: > 0 } closed)
             WriteClosed(run.Out, closed);
+        if (service.Domains is { } domains)
+            WriteDomains(run, domains);
     }
 
     public static void Task(Invocation run, TaskExplanationDto task)
@@ -107,6 +109,20 @@ internal static class ExplanationText
         table.WriteTo(output);
         if (closed.Count > MostClosed)
             output.WriteLine("and others");
+    }
+
+    private static void WriteDomains(Invocation run, IReadOnlyList<FindingDto> findings)
+    {
+        run.Out.WriteLine();
+        run.Out.WriteLine("Domains:");
+        foreach (var finding in findings)
+        {
+            run.Out.WriteLine($"  {finding.Severity}: {finding.What}");
+            if (finding.Why is { } why)
+                run.Out.WriteLine($"    {why}");
+            if (finding.Fix is { } fix)
+                run.Out.WriteLine(run.Hints.Apply($"    Fix: {fix}"));
+        }
     }
 
     private static void WriteNetworks(TextWriter output, NodeNetworksDto networks)

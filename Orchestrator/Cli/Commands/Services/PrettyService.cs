@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Routes;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Primitives;
 
@@ -34,6 +35,7 @@ internal static class PrettyService
         text.List("Virtual Addresses", service.Endpoint.VirtualIps?.Where(address => address.Addr is not null).Select(
             address => $"{address.Addr} on {networkOf(address.NetworkId ?? "")}"));
         text.Line("Ports", ShownPorts.OfService(service));
+        text.List("URLs", ServiceUrls.Of(spec));
     }
 
     private static string AliasesOf(NetworkAttachmentDto network) =>

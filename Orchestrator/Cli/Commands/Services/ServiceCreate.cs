@@ -1,3 +1,4 @@
+using Orchestrator.Cli.Commands.Routes;
 using Orchestrator.Cli.Specs;
 
 namespace Orchestrator.Cli.Commands.Services;
@@ -37,6 +38,9 @@ internal static class ServiceCreate
             return await DryRun.RunAsync(run, spec, ct);
         var id = await ServiceUpdateCalls.CreateAsync(run, spec, auth, ct);
         run.Out.WriteLine(id);
-        return await ConvergenceOptions.WatchAsync(run, id, isRollback: false, ct);
+        var exitCode = await ConvergenceOptions.WatchAsync(run, id, isRollback: false, ct);
+        if (exitCode == ExitCode.Ok)
+            await ServiceUrls.ReportAsync(run, [spec], id, ct);
+        return exitCode;
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Routes;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Words;
@@ -28,11 +29,13 @@ internal static class ServiceListCommand
     {
         var inFull = run.IsOn("--no-trunc");
         var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
+        var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
         if (run.IsOn("--quiet"))
             foreach (var service in services)
                 run.Out.WriteLine(ShownWords.Id(service.Id, inFull));
         else
-            new ListView<ServiceDto>(Columns(inFull), Shown).Write(run.Out, services, run.Text("--format"));
+            new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. Shown, "URLs"] : Shown)
+                .Write(run.Out, services, run.Text("--format"));
     }
 
     private static Column<ServiceDto>[] Columns(bool inFull) =>
@@ -43,6 +46,7 @@ internal static class ServiceListCommand
         new("Replicas", "REPLICAS", ServiceText.Replicas),
         new("Image", "IMAGE", service => ShownWords.Image(service.Spec.TaskTemplate?.ContainerSpec?.Image, inFull)),
         new("Ports", "PORTS", ShownPorts.OfService),
+        new("URLs", "URLS", service => ServiceUrls.Column(service.Spec, inFull)),
         new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? ""),
         new("CreatedAt", "CREATED AT", service =>
             service.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),

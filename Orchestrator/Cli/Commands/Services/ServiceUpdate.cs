@@ -1,3 +1,4 @@
+using Orchestrator.Cli.Commands.Routes;
 using Orchestrator.Cli.Specs;
 
 namespace Orchestrator.Cli.Commands.Services;
@@ -52,6 +53,9 @@ internal static class ServiceUpdate
         }
         await ServiceUpdateCalls.UpdateAsync(run, service, rollback, auth, ct);
         run.Out.WriteLine(name);
-        return await ConvergenceOptions.WatchAsync(run, service.Id, rollback, ct);
+        var exitCode = await ConvergenceOptions.WatchAsync(run, service.Id, rollback, ct);
+        if (exitCode == ExitCode.Ok && !rollback)
+            await ServiceUrls.ReportAsync(run, [service.Spec], service.Id, ct);
+        return exitCode;
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Cli.Commands.Routes;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Convergence;
 
@@ -70,12 +71,15 @@ internal static class StackDeploy
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine("The stack is up to date.");
         await new StackDeployment(run, steps).SendAsync(ct);
-        if (run.IsOn("--detach"))
-            return ExitCode.Ok;
         await run.Out.FlushAsync(ct);
         var stack = run.Arguments[0];
-        return await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
-            steps.Services.Select(step => step.Name),
-            run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        var exitCode = run.IsOn("--detach")
+            ? ExitCode.Ok
+            : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
+                steps.Services.Select(step => step.Name),
+                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+        if (exitCode == ExitCode.Ok)
+            await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);
+        return exitCode;
     }
 }

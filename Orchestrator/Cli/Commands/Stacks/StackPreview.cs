@@ -51,7 +51,8 @@ internal static class StackPreview
         {
             if (step.Before is null)
                 return step with { Placement = await run.Api.PlanPlacementAsync(known, ct) };
-            var change = await run.Api.CompareServiceAsync(step.Before with { Spec = known }, ct);
+            var change = DeferredLabels.Restore(
+                await run.Api.CompareServiceAsync(step.Before with { Spec = known }, ct), known, step);
             var unknown = Unknown(step.Wanted, steps).ToImmutableArray();
             return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
         }
@@ -74,7 +75,7 @@ internal static class StackPreview
         var spec = FileIds.Fill(wanted, FileIds.Before(steps.Secrets), FileIds.Before(steps.Configs));
         spec.TaskTemplate!.Networks =
             [.. (spec.TaskTemplate.Networks ?? []).Where(network => !isNew.Contains(network.Target))];
-        return spec;
+        return DeferredLabels.Without(spec, wanted, steps);
     }
 
     private static IEnumerable<SpecChangeDto> Unknown(ServiceSpecDto wanted, StackSteps steps)
