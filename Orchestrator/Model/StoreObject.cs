@@ -27,6 +27,10 @@ namespace Orchestrator.Model;
 [Union(21, typeof(IdentityProvider))]
 [Union(22, typeof(ServiceAccount))]
 [Union(23, typeof(GatewaySettings))]
+[Union(24, typeof(DomainCertificate))]
+[Union(25, typeof(AcmeSettings))]
+[Union(26, typeof(AcmeAccount))]
+[Union(27, typeof(InternalCa))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -68,6 +72,10 @@ public enum Table
     IdentityProviders = 21,
     ServiceAccounts = 22,
     GatewaySettings = 23,
+    Certificates = 24,
+    AcmeSettings = 25,
+    AcmeAccounts = 26,
+    InternalCas = 27,
 }
 
 /// <summary>System data of an object.</summary>

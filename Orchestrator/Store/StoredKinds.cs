@@ -105,12 +105,22 @@ internal static class StoredKinds
     public static readonly StoredKind<GatewaySettings> Gateway =
         new(Table.GatewaySettings, "gateway setting", Formats.Gateway);
 
+    public static readonly StoredKind<DomainCertificate> Certificates =
+        new(Table.Certificates, "certificate", Formats.Gateway) { Events = CertificateEvents.Rule };
+
+    public static readonly StoredKind<AcmeSettings> Acme = new(Table.AcmeSettings, "ACME setting", Formats.Gateway);
+
+    public static readonly StoredKind<AcmeAccount> AcmeAccounts =
+        new(Table.AcmeAccounts, "ACME account", Formats.Gateway);
+
+    public static readonly StoredKind<InternalCa> InternalCas = new(Table.InternalCas, "internal CA", Formats.Gateway);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
-        Users, Access, IdentityProviders, ServiceAccounts, Gateway,
+        Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
     ];
 
     /// <summary>Indexed by table number.</summary>

@@ -8,10 +8,40 @@ namespace Orchestrator.Allocation.Domains;
 internal static class CertificateSources
 {
     public static CertificateSource Of(StateSnapshot state, Service service, string host) =>
-        GatewayOptions.Tls.Of(service.Spec) switch
+        Of(state, service.Spec, host);
+
+    public static CertificateSource Of(StateSnapshot state, ServiceSpec spec, string host) =>
+        GatewayOptions.Tls.Of(spec) switch
         {
             TlsMode.Off => CertificateSource.None,
             TlsMode.Internal => CertificateSource.Internal,
-            TlsMode.Acme or TlsMode.Auto => CertificateSource.Acme,
+            TlsMode.Acme => CertificateSource.Acme,
+            TlsMode.Auto => OwnCertificates.Covers(state, spec, host) ? CertificateSource.Secret
+                : DomainName.IsPrivate(host) ? CertificateSource.Internal
+                : DomainName.IsReserved(host) && AcmeRefusal(SettingsOf(state), host) is not null
+                    ? CertificateSource.Internal
+                : DomainName.IsWildcard(host) ? CertificateSource.Secret
+                : CertificateSource.Acme,
         };
+
+    public static AcmeSettings SettingsOf(StateSnapshot state) =>
+        state.All(StoredKinds.Acme).GetValueOrDefault(AcmeSettings.OnlyKey) ?? AcmeSettings.Default;
+
+    /// <returns>why the host must not be sent to the directory, or null</returns>
+    public static string? AcmeRefusal(AcmeSettings settings, string host) =>
+        DomainName.IsWildcard(host) ? WildcardProblem(host)
+        : DomainName.IsReserved(host) && AcmeSettings.IsLetsEncrypt(settings.DirectoryUrl)
+            ? $"Let's Encrypt issues no certificate for the private or reserved name {host}: use --domain-tls auto, "
+                + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
+            : null;
+
+    public static string WildcardProblem(string host) =>
+        $"a certificate for the wildcard {host} cannot be ordered by HTTP-01: provide one with --domain-certificate "
+        + "SECRET, list each host with --domain, or use --domain-tls internal";
+
+    /// <summary>Those of its domains and redirects, each once.</summary>
+    public static IEnumerable<string> HostsOf(ServiceSpec spec) =>
+        GatewayOptions.Domains.Of(spec) is { IsEmpty: false } domains
+            ? domains.Concat(GatewayOptions.Redirects.Of(spec)).Select(route => route.Host).Distinct()
+            : [];
 }

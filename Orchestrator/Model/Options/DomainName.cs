@@ -9,6 +9,15 @@ public static class DomainName
     private const int MaxLength = 253;
     private const int MaxLabelLength = 63;
 
+    /// <summary>Reserved for local use, or in common local use and never delegated.</summary>
+    private static readonly string[] PrivateSuffixes =
+    [
+        "alt", "arpa", "corp", "home", "internal", "intranet", "invalid", "lan", "local", "localdomain", "localhost",
+        "onion", "private", "test",
+    ];
+
+    private static readonly string[] ExampleSuffixes = ["example", "example.com", "example.net", "example.org"];
+
     /// <returns>the form of <see cref="HttpRoute.Host"/>, or null if the text is not a host name</returns>
     public static string? Parse(string text)
     {
@@ -28,6 +37,23 @@ public static class DomainName
     }
 
     public static bool IsWildcard(string host) => host.StartsWith('*');
+
+    /// <summary>A single label, or a name under a suffix that public DNS does not have.</summary>
+    public static bool IsPrivate(string host) =>
+        !host.AsSpan(IsWildcard(host) ? 2 : 0).Contains('.') || PrivateSuffixes.Any(suffix => IsUnder(host, suffix));
+
+    /// <summary>No public CA issues certificates for it: private, or reserved for documentation.</summary>
+    public static bool IsReserved(string host) =>
+        IsPrivate(host) || ExampleSuffixes.Any(suffix => IsUnder(host, suffix));
+
+    /// <summary>Whether a certificate for <paramref name="name"/> is valid for the host. Both are in lower case.
+    /// </summary>
+    public static bool Covers(string name, string host) => name == host
+        || (IsWildcard(name) && host.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot
+            && host.AsSpan(dot).SequenceEqual(name.AsSpan(1)));
+
+    private static bool IsUnder(string host, string suffix) => host.EndsWith(suffix, StringComparison.Ordinal)
+        && (host.Length == suffix.Length || host[^(suffix.Length + 1)] == '.');
 
     private static bool IsLabel(string label) =>
         label is { Length: > 0 and <= MaxLabelLength } and [not '-', ..] and [.., not '-']
