@@ -8,6 +8,9 @@ namespace Orchestrator.Allocation.Domains;
 /// <summary>Certificates from the secrets that a service names, always in the service's namespace. Pure.</summary>
 internal static class OwnCertificates
 {
+    /// <summary>For each namespace, whatever the source.</summary>
+    public const int MaxHosts = 5000;
+
     private const int MaxChainLength = 6;
     private const int MaxChainCharacters = 24 * 1024;
 
@@ -26,6 +29,11 @@ internal static class OwnCertificates
             return null;
         if (!names.IsEmpty && mode != TlsMode.Auto)
             return "--domain-certificate requires --domain-tls auto: remove one of the two options";
+        if (mode != TlsMode.Off && state.In(spec.Namespace).Services.Values.Select(service => service.Spec)
+            .Where(other => !other.Name.Equals(spec.Name, StringComparison.OrdinalIgnoreCase)
+                && GatewayOptions.Domains.IsSet(other) && GatewayOptions.Tls.Of(other) != TlsMode.Off)
+            .SelectMany(CertificateSources.HostsOf).Union(hosts).Count() > MaxHosts)
+            return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
         var files = FilesOf(state, spec);
         return FilesProblem(files, hosts, now ?? state.Events.NewestAt, allowsUnpaired: false)
             ?? hosts.Select(host => CertificateSources.Of(state, spec, host) switch

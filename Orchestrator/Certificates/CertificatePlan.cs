@@ -1,0 +1,154 @@
+using Orchestrator.Allocation.Domains;
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Certificates;
+
+/// <summary>What the leader has to do about certificates in one state at one time. Pure.</summary>
+internal sealed class CertificatePlan
+{
+    /// <summary>For each namespace. Let's Encrypt allows the whole account 300 orders in the same time.</summary>
+    public const int MaxAttempts = 100;
+
+    public const int MaxAttemptsAtOtherCa = 1000;
+
+    /// <summary>For each namespace.</summary>
+    public const int MaxUnused = 500;
+
+    /// <summary>Attempts of a due renewal in one window that do not wait for the namespace's limit.</summary>
+    private const int FreeRenewalAttempts = 5;
+
+    private static readonly TimeSpan KeptAfterExpiry = TimeSpan.FromDays(7);
+
+    private readonly DateTimeOffset _now;
+    private readonly AcmeSettings _settings;
+    private readonly Dictionary<string, int> _attempts = new(StringComparer.Ordinal);
+    private readonly List<DomainCertificate> _orders = [];
+
+    /// <param name="demands">of this state</param>
+    public CertificatePlan(
+        StateSnapshot state, SortedDictionary<string, CertificateDemand> demands, DateTimeOffset now)
+    {
+        (_now, _settings) = (now, CertificateSources.SettingsOf(state));
+        var rows = state.All(StoredKinds.Certificates);
+        foreach (var row in rows.Values)
+            _attempts[row.Namespace] =
+                _attempts.GetValueOrDefault(row.Namespace) + CertificateRows.RecentAttempts(row, now).Count();
+        foreach (var (host, demand) in demands)
+        {
+            var old = rows.GetValueOrDefault(host);
+            var next = CertificateRows.Following(
+                old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, demand, _settings, now);
+            if (old is null)
+                Changes.Add(Change.Create(next));
+            else if (next != old)
+                Update(next);
+            else
+                AddWork(old);
+        }
+        foreach (var unused in rows.Values.Where(row => !demands.ContainsKey(row.Host)).GroupBy(row => row.Namespace))
+            Retire(unused, unused.Key.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(unused.Key));
+    }
+
+    /// <summary>Independent of each other. A changed row gets its work in the next plan.</summary>
+    public List<Change> Changes { get; } = [];
+
+    /// <summary>Rows that need a certificate from the internal CA.</summary>
+    public List<DomainCertificate> Signatures { get; } = [];
+
+    /// <summary>Renewals first, then the namespaces with the fewest recent attempts.</summary>
+    public IEnumerable<DomainCertificate> Orders =>
+        _orders.OrderByDescending(IsRenewal).ThenBy(row => _attempts[row.Namespace]);
+
+    /// <summary>Rows whose renewal information is due.</summary>
+    public List<DomainCertificate> RenewalChecks { get; } = [];
+
+    /// <summary>Rows in backoff that may retry as soon as their domain reaches the gateway.</summary>
+    public List<DomainCertificate> Unreachable { get; } = [];
+
+    /// <summary>When the same state has another plan; null for never.</summary>
+    public DateTimeOffset? DueAt { get; private set; }
+
+    private void AddWork(DomainCertificate row)
+    {
+        if (row.Source == CertificateSource.Internal)
+        {
+            if (CertificateRows.NeedsCertificate(row, _now))
+                Signatures.Add(row);
+            else
+                WakeAt(row.Current!.RenewAt);
+        }
+        else if (row.Source == CertificateSource.Acme && CertificateSources.AcmeRefusal(_settings, row.Host) is null)
+        {
+            if (CertificateRows.NeedsOrder(row, _settings, _now))
+            {
+                AddOrder(row);
+                return;
+            }
+            WakeAt(row.Current!.RenewAt);
+            if (row.Current.Origin != _settings.DirectoryUrl)
+                return;
+            if (row.Current.RenewalCheckAt <= _now)
+                RenewalChecks.Add(row);
+            else
+                WakeAt(row.Current.RenewalCheckAt);
+        }
+    }
+
+    private void AddOrder(DomainCertificate row)
+    {
+        if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
+        {
+            WakeAt(failure.RetryAt);
+            if (failure.IsUnreachable)
+                Unreachable.Add(row);
+            return;
+        }
+        var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
+        if (_attempts[row.Namespace] < limit || row.Order is not null
+            || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < FreeRenewalAttempts))
+        {
+            _orders.Add(row);
+            return;
+        }
+        WakeAt(_now + TimeSpan.FromMinutes(1));
+        if (row.Failure is null)
+            Update(CertificateRows.Blocked(row, $"this namespace has reached its limit of {limit} orders in "
+                + $"{CertificateRows.AttemptWindow.Hours} hours; the order starts when the limit allows it", _now));
+    }
+
+    private bool IsRenewal(DomainCertificate row) =>
+        row.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
+
+    private void Retire(IEnumerable<DomainCertificate> rows, bool hasNamespace)
+    {
+        var kept = 0;
+        // Ordered certificates are the hardest to replace.
+        foreach (var old in rows.OrderByDescending(row => row.Current?.Source == CertificateSource.Acme)
+            .ThenByDescending(row => row.Current?.NotAfter))
+        {
+            var next = CertificateRows.Unused(old);
+            // A row with recent attempts stays, or removing services would reset the namespace's limit.
+            DateTimeOffset?[] ends =
+            [
+                next.Attempts.IsEmpty ? null : next.Attempts[^1] + CertificateRows.AttemptWindow,
+                kept < MaxUnused ? next.Current?.NotAfter + KeptAfterExpiry : null,
+                kept < MaxUnused ? next.Failure?.RetryAt : null,
+            ];
+            if (!hasNamespace || !(ends.Max() > _now))
+            {
+                Changes.Add(Change.Delete(old));
+                continue;
+            }
+            kept++;
+            WakeAt(ends.Max());
+            if (next != old)
+                Update(next);
+        }
+    }
+
+    private void Update(DomainCertificate row) =>
+        Changes.Add(Change.Update(row with { Meta = row.Meta.Touched(_now) }));
+
+    private void WakeAt(DateTimeOffset? time) => DueAt = DueAt is null || time < DueAt ? time : DueAt;
+}
