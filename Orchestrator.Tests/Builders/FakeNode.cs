@@ -65,6 +65,10 @@ internal sealed class FakeNode : ILocalNode
 
     public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => Task.FromResult(Use);
 
+    public TrafficTotals? Traffic { get; set; }
+
+    public Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) => Task.FromResult(Traffic);
+
     public HostFacts? Facts { get; set; }
 
     public Task<HostFacts> ExamineAsync(CancellationToken ct) => Task.FromResult(Facts!);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Networking;
+using Orchestrator.Networking.Traffic;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
@@ -22,6 +23,11 @@ public sealed record AgentContext(
 
     /// <summary>The daemon's audit log, which managers search through a stream.</summary>
     public AuditLog? Audit { get; init; }
+
+    /// <summary>The counters of the node's proxies, which managers read through a stream.</summary>
+    public TrafficMeter? Traffic { get; init; }
+
+    public AccessLogReader? AccessLog { get; init; }
 
     /// <summary>Spreads retries; not for secrets.</summary>
     public Chance Chance { get; init; } = new();

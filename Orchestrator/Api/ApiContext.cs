@@ -6,6 +6,7 @@ using Orchestrator.Api.Engines;
 using Orchestrator.Api.Metrics;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tokens;
+using Orchestrator.Api.Traffic;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
@@ -79,6 +80,8 @@ public sealed class ApiContext : IDisposable
 
     internal MetricsReport Metrics { get; }
 
+    internal TrafficCache Traffic { get; } = new();
+
     /// <summary>The daemon ends: answers without an end would hold it up.</summary>
     public void EndStreams() => _managing.CancelSoon();
 
@@ -87,6 +90,7 @@ public sealed class ApiContext : IDisposable
         Metrics.Dispose();
         Engines.Dispose();
         Placing.Dispose();
+        Traffic.Dispose();
         _managing.Dispose();
     }
 

@@ -51,6 +51,9 @@ public interface ILocalNode
     /// <summary>What the running tasks here use; those that could not be read soon are missing.</summary>
     Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct);
 
+    /// <summary>The counters of this node's proxies; null if there is none, or if it does not respond soon.</summary>
+    Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct);
+
     /// <summary>Looks at everything that a diagnosis is made of.</summary>
     Task<HostFacts> ExamineAsync(CancellationToken ct);
 }

@@ -55,6 +55,8 @@ public enum InviteOutcome
 [Union(5, typeof(PortStreamRequest))]
 [Union(6, typeof(ImageStreamRequest))]
 [Union(7, typeof(AuditStreamRequest))]
+[Union(8, typeof(TrafficStreamRequest))]
+[Union(9, typeof(AccessLogStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

@@ -265,6 +265,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) =>
         _membership is { } current ? await current.ReadUseAsync(ct) : [];
 
+    public async Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) =>
+        _membership is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
+
     public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
 
     public async Task<HostFacts> ExamineAsync(CancellationToken ct) =>

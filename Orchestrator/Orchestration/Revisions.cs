@@ -1,4 +1,5 @@
 using Orchestrator.Allocation;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Registries;
@@ -160,14 +161,15 @@ internal static class Revisions
     };
 
     /// <summary>An update that was to wait after its first tasks goes on.</summary>
-    public static Change Promoted(Service service, DateTimeOffset now) => Change.Update(service with
-    {
-        Meta = service.Meta.Touched(now),
-        UpdateStatus = service.UpdateStatus! with
+    public static Change Promoted(Service service, DateTimeOffset now, string message = InProgress) =>
+        Change.Update(service with
         {
-            State = UpdateState.Updating, Canary = 0, HasFailed = false, Message = InProgress,
-        },
-    });
+            Meta = service.Meta.Touched(now),
+            UpdateStatus = service.UpdateStatus! with
+            {
+                State = UpdateState.Updating, Canary = 0, HasFailed = false, Message = message,
+            },
+        });
 
     /// <summary>The status of an update, or of a rollback, that begins.</summary>
     /// <param name="service">before it</param>
@@ -192,12 +194,13 @@ internal static class Revisions
 
     /// <summary>
     /// Another number of replicas, or another label, neither ends an update nor takes its way back. To go on with a
-    /// paused one, users send the service again as it is.
+    /// paused one, users send the service again as it is. That must not promote a canary that is under analysis.
     /// </summary>
     private static bool LeavesUpdateAlone(Service old, Service next, ulong template) =>
         old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true })
         && template == old.TemplateRevision
-        && !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
+        && ((CanarySplit.IsCanaryStage(old) && CanaryOptions.HasAnalysis(old.Spec))
+            || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions }));
 
     /// <summary>What the spec names must be there when it is stored.</summary>
     private static IEnumerable<Change> NamedBy(StateSnapshot state, ServiceSpec spec) => spec.Template.Networks

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -96,6 +97,8 @@ internal static class RollingUpdate
 
     private static void HandOver(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
     {
+        if (progress.StaysBesideCanary(old))
+            return;
         if (successor.Status.State is TaskState.Running or TaskState.Complete
             || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
             plan.Desire(old, TaskState.Shutdown);
@@ -169,6 +172,7 @@ internal sealed class UpdateProgress
     private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
     private readonly bool _awaitsJob;
     private bool? _isTried;
+    private bool? _keepsOldTasks;
 
     /// <summary>
     /// Null while nothing is watched: no update is under way, or one that replaces no task, or an older leader began
@@ -226,8 +230,30 @@ internal sealed class UpdateProgress
     public bool StopsFirst(ServiceTask leaving) => ServiceOptions.Exclusive.Of(_service.Spec)
         || ServiceOptions.Exclusive.Of(_plan.State.SpecOf(leaving))
         || IsSingleWriter(leaving)
-        || UpdateOrder.StopFirst
-            == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst));
+        || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
+            == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst)));
+
+    /// <summary>
+    /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
+    /// to serve the other requests and to be compared with.
+    /// </summary>
+    public bool StaysBesideCanary(ServiceTask task) =>
+        KeepsOldTasks && task.Revision != _service.TemplateRevision && task.Eviction is null && !IsSingleWriter(task)
+        && !ServiceOptions.Exclusive.Of(_plan.State.SpecOf(task));
+
+    /// <summary>While the update is paused no task is leaving, and yet a canary shares its slot.</summary>
+    public bool IsPausedCanary(ServiceTask task) =>
+        _status is { IsPaused: true } && KeepsOldTasks && task.Revision == _service.TemplateRevision
+        && task.Eviction is null && (!_status.HasFailed || task.Status.State == TaskState.Running)
+        && _plan.Wanted.Any(other => other.Place == task.Place && StaysBesideCanary(other));
+
+    /// <summary>Of two old tasks in a slot, this one stays: the other is the canary of an overtaken update.</summary>
+    public bool IsProven(ServiceTask task) => KeepsOldTasks && task.Revision == _status!.From;
+
+    private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
+        && (CanaryOptions.Traffic.IsSet(_service.Spec) || CanaryOptions.HasAnalysis(_service.Spec))
+        && !ServiceOptions.Exclusive.Of(_service.Spec)
+        && SlotCount <= _status!.Canary;
 
     /// <summary>
     /// The template of a task in the place of another one, or in a new slot. While an update is paused the one that
@@ -337,8 +363,10 @@ internal sealed class UpdateProgress
 
     /// <summary>Its first tasks have run for as long as they are watched, and others are to wait.</summary>
     private bool IsCanaryDone => _status is { IsUnderWay: true, Canary: > 0 and var most } && NewSlots() is var slots
-        && slots.Count >= most && slots.All(task => task.Status.Serves
+        && slots.Count >= (KeepsOldTasks ? SlotCount : most) && slots.All(task => task.Status.Serves
             && task.RunningSince + Monitor is { } watched && !IsAhead(watched));
+
+    private int SlotCount => _plan.Wanted.DistinctBy(task => task.Place).Count();
 
     private List<ServiceTask> NewSlots() => [.. _plan.Wanted
         .Where(task => IsNew(task) && task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
@@ -347,6 +375,8 @@ internal sealed class UpdateProgress
     public Change? End()
     {
         if (_status is not { IsUnderWay: true })
+            return null;
+        if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
             return null;
         // Who was to follow has failed, and the update was to go on all the same.
         var failed = Failed();
@@ -357,7 +387,8 @@ internal sealed class UpdateProgress
                 ? Becomes(_status with
                 {
                     State = UpdateState.Paused,
-                    Message = $"{_status.Canary} of {_plan.Wanted.Length} tasks run the new template, the others are "
+                    Message = $"{(KeepsOldTasks ? SlotCount : _status.Canary)} of {_plan.Wanted.Length} tasks run the "
+                        + "new template, the others are "
                         + $"waiting for promotion: swarmnet service promote {_service.Spec.Name}"
                         + $"{Namespaces.Flag(_service.Namespace)}, or abort",
                 })
@@ -371,6 +402,8 @@ internal sealed class UpdateProgress
         // A failed update has no way back any more; why it failed is still to be read.
         var why = _service.PreviousRevision is null && _status.Message != Revisions.AskedFor ? $": {_status.Message}"
             : failed.Length > 0 ? $", but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}"
+            : _status.Message.StartsWith(CanaryAnalysis.PromotedPrefix, StringComparison.Ordinal)
+                ? $": {_status.Message}"
             : "";
         return Becomes(_status with { State = state, CompletedAt = _plan.Now, Message = message + why });
     }

@@ -39,20 +39,22 @@ internal static class Scaling
     /// </summary>
     public static void KeepOneInEach(TaskPlan plan, UpdateProgress progress)
     {
-        foreach (var slot in plan.Wanted.GroupBy(task => (task.Place, progress.IsLeaving(task)))
+        foreach (var slot in plan.Wanted
+            .GroupBy(task => (task.Place, progress.IsLeaving(task) || progress.IsPausedCanary(task)))
             .Where(slot => slot.Count() > 1))
-            KeepOne(plan, slot);
+            KeepOne(plan, progress, slot);
     }
 
     /// <summary>
     /// A decision whose outcome was not known may have been written, and then made again; or an update was paused while
     /// the slot had its old task and a new one. The best stays, and what ended is still to be read.
     /// </summary>
-    private static void KeepOne(TaskPlan plan, IEnumerable<ServiceTask> slot)
+    private static void KeepOne(TaskPlan plan, UpdateProgress progress, IEnumerable<ServiceTask> slot)
     {
         var best = slot
             .OrderByDescending(task => task.Status.State == task.Goal)
             .ThenByDescending(task => task.Status.State == TaskState.Running)
+            .ThenByDescending(progress.IsProven)
             .ThenByDescending(task => task.Revision)
             .ThenBy(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal);

@@ -7,6 +7,7 @@ using Orchestrator.Infrastructure;
 using Orchestrator.Model;
 using Orchestrator.Networking;
 using Orchestrator.Networking.HelperProcess;
+using Orchestrator.Networking.Traffic;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
 using Orchestrator.Security;
@@ -43,6 +44,8 @@ internal sealed class RunningNode : IAsyncDisposable
     }
 
     public StoredNode State => _state;
+
+    public required TrafficMeter Traffic { get; init; }
 
     public LiveIdentity Identity => _identity;
 
@@ -97,14 +100,18 @@ internal sealed class RunningNode : IAsyncDisposable
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
         };
+        var paths = new NodeNetworkSettings(context.Options.DataDirectory, Binary: "", DataAddress: "");
+        var traffic = new TrafficMeter(paths.ProxyDirectory, context.Time);
         var agent = new Agent(new AgentContext(options, runtime, node.Identity, context.Time)
         {
             Loggers = context.Logging,
             Network = network,
             Audit = context.Audit,
+            Traffic = traffic,
+            AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });
-        membership = new RunningNode(node, context, network, runtime, agent);
+        membership = new RunningNode(node, context, network, runtime, agent) { Traffic = traffic };
         membership._loops.Start("networks", network.RunAsync);
         membership._loops.Start("agent", agent.RunAsync);
         return membership;
@@ -164,6 +171,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         await _loops.DisposeAsync();
         _agent.Dispose();
+        Traffic.Dispose();
         await _runtime.DisposeAsync();
         _network.Dispose();
         if (Manager is { } manager)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
 
 namespace Orchestrator.Store;
@@ -89,7 +90,15 @@ internal static class EventRules
     private static Attributes OfService(Service old, Service next) => StringMap.Empty
         .AddChange("image", old.Spec.Template.Container.Image, next.Spec.Template.Container.Image)
         .AddChange("replicas", Text(old.Spec.Mode.Replicas), Text(next.Spec.Mode.Replicas))
-        .AddChange("updatestate", old.UpdateStatus?.State.Word() ?? "", next.UpdateStatus?.State.Word() ?? "");
+        .AddChange("updatestate", old.UpdateStatus?.State.Word() ?? "", next.UpdateStatus?.State.Word() ?? "")
+        .AddRange(CanaryMessage(old, next));
+
+    /// <summary>Only with the analysis, which no older manager accepts: their events have no message.</summary>
+    private static Attributes CanaryMessage(Service old, Service next) =>
+        next.UpdateStatus?.Message is { Length: > 0 } message && message != old.UpdateStatus?.Message
+        && CanaryOptions.HasAnalysis(next.Spec)
+            ? StringMap.Empty.Add("message", message)
+            : StringMap.Empty;
 
     private static Attributes OfNode(Node old, Node next) => StringMap.Empty
         .AddChange("availability", old.Spec.Availability.Word(), next.Spec.Availability.Word())

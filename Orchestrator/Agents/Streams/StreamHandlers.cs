@@ -27,6 +27,13 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             foreach (var entry in await log.SearchAsync(query, ct))
                 await FrameStream.WriteFrameAsync(stream, entry, ct);
         }),
+        TrafficStreamRequest query when agent.Traffic is { } meter => OutputOnly(async (stream, ct) =>
+            await FrameStream.WriteFrameAsync(stream, await meter.ReadAsync(query, ct), ct)),
+        AccessLogStreamRequest query when agent.AccessLog is { } log => OutputOnly(async (stream, ct) =>
+        {
+            await foreach (var batch in log.ReadAsync(query, ct))
+                await FrameStream.WriteFrameAsync(stream, batch, ct);
+        }),
         _ => null,
     };
 

@@ -16,7 +16,7 @@ internal sealed class MetricText(PooledBuffer buffer)
 
     private static readonly SearchValues<char> Special = SearchValues.Create("\\\"\n");
 
-    private Instrument? _current;
+    private string _current = "";
 
     /// <summary>One value; those of an instrument must come one after the other.</summary>
     /// <param name="labels">their values may be any text</param>
@@ -33,25 +33,38 @@ internal sealed class MetricText(PooledBuffer buffer)
         ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
         Begin(instrument);
+        AddBuckets(bounds, counts, sum, labels);
+    }
+
+    /// <summary>For a histogram that has no instrument. Repeating it has no effect.</summary>
+    public void BeginHistogram(string name, string help) => Begin(name, help, "histogram");
+
+    /// <summary>One series of the histogram that was begun last.</summary>
+    public void AddBuckets(
+        IReadOnlyList<double> bounds, long[] counts, double sum, ReadOnlySpan<KeyValuePair<string, object?>> labels)
+    {
         var total = 0L;
         for (var at = 0; at < counts.Length; at++)
         {
             total += counts[at];
             var bound = at < bounds.Count ? bounds[at].ToString(CultureInfo.InvariantCulture) : "+Inf";
-            Sample(instrument.Name, "_bucket", labels, bound, total);
+            Sample(_current, "_bucket", labels, bound, total);
         }
-        Sample(instrument.Name, "_sum", labels, "", sum);
-        Sample(instrument.Name, "_count", labels, "", total);
+        Sample(_current, "_sum", labels, "", sum);
+        Sample(_current, "_count", labels, "", total);
     }
 
-    private void Begin(Instrument instrument)
+    private void Begin(Instrument instrument) =>
+        Begin(instrument.Name, instrument.Description ?? "", TypeOf(instrument));
+
+    private void Begin(string name, string help, string type)
     {
-        if (ReferenceEquals(_current, instrument))
+        if (_current == name)
             return;
-        _current = instrument;
-        Text($"# HELP {instrument.Name} ");
-        Text((instrument.Description ?? "").Replace("\\", @"\\").Replace("\n", @"\n"));
-        Text($"\n# TYPE {instrument.Name} {TypeOf(instrument)}\n");
+        _current = name;
+        Text($"# HELP {name} ");
+        Text(help.Replace("\\", @"\\").Replace("\n", @"\n"));
+        Text($"\n# TYPE {name} {type}\n");
     }
 
     private static string TypeOf(Instrument instrument) => instrument switch

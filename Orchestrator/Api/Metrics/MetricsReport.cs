@@ -15,6 +15,7 @@ internal sealed class MetricsReport : IDisposable
     private readonly MeterListener _listener;
     private readonly Meter _gauges;
     private readonly TaskGauges _tasks;
+    private readonly TrafficGauges _traffic;
 
     public MetricsReport(ApiContext context)
     {
@@ -22,6 +23,7 @@ internal sealed class MetricsReport : IDisposable
         NodeGauges.AddTo(_gauges, context);
         StateGauges.AddTo(_gauges, context);
         _tasks = new TaskGauges(_gauges, context);
+        _traffic = new TrafficGauges(_gauges, context);
         _listener = Listen(
             instrument => instrument.IsObservable
                 ? null
@@ -29,12 +31,12 @@ internal sealed class MetricsReport : IDisposable
             static (_, value, labels, totals) => ((InstrumentTotals)totals!).Add(value, labels));
     }
 
-    /// <inheritdoc cref="TaskGauges.LookAsync"/>
-    public Task LookAsync(CancellationToken ct) => _tasks.LookAsync(ct);
+    /// <summary>Reads the tasks and the proxies; the instruments report the last reading.</summary>
+    public Task LookAsync(CancellationToken ct) => Task.WhenAll(_tasks.LookAsync(ct), _traffic.LookAsync(ct));
 
     public async Task WriteAsync(PooledBuffer buffer, CancellationToken ct)
     {
-        await _tasks.LookAsync(ct);
+        await LookAsync(ct);
         var text = new MetricText(buffer);
         foreach (var totals in _totals.Values.OrderBy(totals => totals.Name, StringComparer.Ordinal))
             totals.Write(text);
@@ -42,6 +44,7 @@ internal sealed class MetricsReport : IDisposable
             instrument => instrument.IsObservable ? text : null,
             static (instrument, value, labels, text) => ((MetricText)text!).Add(instrument, value, labels));
         gauges.RecordObservableInstruments();
+        _traffic.WriteDurations(text);
     }
 
     public void Dispose()

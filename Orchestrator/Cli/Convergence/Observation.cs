@@ -48,6 +48,10 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     /// <summary>The managers hold the update back; <see cref="UpdateMessage"/> names the job.</summary>
     public bool IsHeld => UpdateMessage.StartsWith("update waits for ", StringComparison.Ordinal);
 
+    /// <summary><see cref="UpdateMessage"/> has the progress or the result of the canary analysis.</summary>
+    public bool IsAnalyzed =>
+        UpdateState == "updating" && UpdateMessage.StartsWith("canary ", StringComparison.Ordinal);
+
     public bool IsJob => Kind is ServiceKind.ReplicatedJob or ServiceKind.GlobalJob;
 
     public bool IsGlobal => Kind is ServiceKind.Global or ServiceKind.GlobalJob;

@@ -37,7 +37,7 @@ internal static class StackLines
                 VerdictKind.Verifying => ", waiting to confirm that tasks are stable",
                 VerdictKind.Converged => seen.IsJob ? " completed" : ", converged",
                 _ when seen.UpdateState == "rollback_started" => $", rolling back: {seen.UpdateMessage}",
-                _ when seen.IsHeld => $", {seen.UpdateMessage}",
+                _ when seen.IsHeld || seen.IsAnalyzed => $", {seen.UpdateMessage}",
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MostStuck))

@@ -1,3 +1,5 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Traffic;
 using Orchestrator.Cli.Convergence;
 using Orchestrator.Cli.Rendering;
 
@@ -9,6 +11,7 @@ internal static class TopCommand
     private const string Nodes = "nodes";
     private const string Services = "services";
     private const string Tasks = "tasks";
+    private const string Requests = "traffic";
 
     /// <summary>Between two looks: shorter, and the share of a processor would jump.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
@@ -16,12 +19,20 @@ internal static class TopCommand
     private static readonly string[] Common =
         ["CPUPerc", "CPUBounds", "MemUsage", "MemBounds", "NetIO", "BlockIO", "PIDs"];
 
+    private static readonly string[] ServiceRates = ["Requests", "ErrorPerc", "P95"];
+
+    private static readonly string[] CallerFields =
+        ["Name", "Caller", "Requests", "ErrorPerc", "P50", "P95", "P99", "Retries", "Limited"];
+
     public static CliCommand Build() => new(
-        "top", "Show the resource usage, reservations and limits of running tasks. In a terminal, the output "
-        + "refreshes until Ctrl-C.", RunAsync)
+        "top", "Show the resource usage, reservations and limits of running tasks, or the HTTP traffic between "
+        + "services. In a terminal, the output refreshes until Ctrl-C.", RunAsync)
     {
-        Examples = ["swarmnet top", "swarmnet top nodes", "swarmnet top tasks --no-stream --format json"],
-        Usage = "[nodes|services|tasks]",
+        Examples =
+        [
+            "swarmnet top", "swarmnet top nodes", "swarmnet top traffic", "swarmnet top tasks --no-stream --format json",
+        ],
+        Usage = "[nodes|services|tasks|traffic]",
         MaxArguments = 1,
         Flags = [Flag.Switch("--no-stream", "Print once and exit"), Flag.Format()],
     };
@@ -29,26 +40,73 @@ internal static class TopCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var subject = run.Arguments.FirstOrDefault(Services);
-        if (subject is not (Nodes or Services or Tasks))
-            throw CliException.Usage($"top {subject}: use one of {Nodes}, {Services}, {Tasks}", "in \"swarmnet top\"");
-        var view = new ListView<UsageRow>(Columns(subject), [.. Shown(subject), .. Common]);
+        if (subject is not (Nodes or Services or Tasks or Requests))
+            throw CliException.Usage(
+                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Requests}", "in \"swarmnet top\"");
         var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
-        var before = await run.Api.GetUsageAsync(ct);
+        var before = subject == Requests ? null : await run.Api.GetUsageAsync(ct);
         while (true)
         {
-            await Task.Delay(Pause, run.Context.Clock, ct);
-            var now = await run.Api.GetUsageAsync(ct);
-            var rows = RowsOf(subject, new UseRows(before, now));
+            var pause = Task.Delay(Pause, run.Context.Clock, ct);
+            var traffic = subject == Requests ? await run.Api.GetTrafficAsync(ct)
+                : subject == Services ? await TrafficOrNoneAsync(run, ct)
+                : new TrafficDto();
+            await pause;
+            using var text = new StringWriter { NewLine = "\n" };
+            if (before is null)
+                WriteCallers(text, traffic, run.Text("--format"));
+            else
+            {
+                var now = await run.Api.GetUsageAsync(ct);
+                UsageView(subject, traffic).Write(text, RowsOf(subject, new UseRows(before, now)), run.Text("--format"));
+                before = now;
+            }
+            foreach (var warning in traffic.Warnings)
+                (live ? text : run.Error).WriteLine($"Warning: {warning}");
             if (!live)
             {
-                view.Write(run.Out, rows, run.Text("--format"));
+                run.Out.Write(text.ToString());
                 return ExitCode.Ok;
             }
-            printer.Show(Lines(run, view, rows));
-            before = now;
+            printer.Show(Lines(run, text.ToString()));
         }
     }
+
+    /// <summary>An older daemon has no such route.</summary>
+    private static async Task<TrafficDto> TrafficOrNoneAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.GetTrafficAsync(ct);
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            return new TrafficDto();
+        }
+    }
+
+    /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
+    private static ListView<UsageRow> UsageView(string subject, TrafficDto traffic)
+    {
+        var rates = traffic.Services.ToDictionary(one => one.Name, one => one.Rates, StringComparer.Ordinal);
+        return new(
+            [
+                .. Columns(subject),
+                .. subject == Services ? TrafficColumns.Of<UsageRow>(row => rates.GetValueOrDefault(row.Name)) : [],
+            ],
+            [.. Shown(subject), .. Common, .. rates.Count > 0 ? ServiceRates : []]);
+    }
+
+    private static void WriteCallers(TextWriter output, TrafficDto traffic, string? format) =>
+        new ListView<(string Service, CallerTrafficDto Caller)>(
+            [
+                new("Name", "SERVICE", row => row.Service),
+                new("Caller", "CALLER", row => row.Caller.Kind == "service" ? row.Caller.Name : $"({row.Caller.Name})"),
+                .. TrafficColumns.Of<(string Service, CallerTrafficDto Caller)>(row => row.Caller.Rates),
+            ],
+            CallerFields)
+        .Write(output, [.. traffic.Services.SelectMany(one => one.Callers, (one, caller) => (one.Name, caller))], format);
 
     private static IReadOnlyList<UsageRow> RowsOf(string subject, UseRows rows) =>
     [
@@ -61,14 +119,12 @@ internal static class TopCommand
     ];
 
     /// <summary>What fits on the terminal: a line that wraps could not be drawn over.</summary>
-    private static IReadOnlyList<string> Lines(Invocation run, ListView<UsageRow> view, IReadOnlyList<UsageRow> rows)
+    private static IReadOnlyList<string> Lines(Invocation run, string text)
     {
-        using var text = new StringWriter { NewLine = "\n" };
-        view.Write(text, rows, run.Text("--format"));
         var (width, height) = run.Context.TerminalSize();
         return
         [
-            .. text.ToString().TrimEnd('\n').Split('\n').Take(Math.Max(1, height - 1))
+            .. text.TrimEnd('\n').Split('\n').Take(Math.Max(1, height - 1))
                 .Select(line => line.Length < width ? line : line[..(width - 1)]),
         ];
     }

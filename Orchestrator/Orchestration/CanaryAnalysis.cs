@@ -1,0 +1,152 @@
+using System.Globalization;
+using Orchestrator.Allocation.Domains;
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Primitives;
+using Orchestrator.Store;
+
+namespace Orchestrator.Orchestration;
+
+internal enum CanaryStep
+{
+    Wait,
+    Promote,
+    RollBack,
+    Pause,
+}
+
+/// <param name="Reason">has no counts, so it stays the same while the analysis waits for the same thing</param>
+internal sealed record CanaryVerdict(CanaryStep Step, string Reason);
+
+/// <summary>Promotes or rolls back a canary by its error rate against the old revision's. Pure.</summary>
+internal static class CanaryAnalysis
+{
+    public const string PromotedPrefix = "canary promoted: ";
+
+    /// <summary>Fewer failures are no evidence, whatever their share.</summary>
+    private const int MinFailures = 5;
+
+    /// <summary>In standard deviations. It is high because the test is repeated after every poll.</summary>
+    private const double Confidence = 3;
+
+    /// <summary>Up to this error rate of the old revision, an ejection cannot be explained by chance.</summary>
+    private const double HealthyRate = 0.02;
+
+    /// <summary>From this error rate on, being no worse than the old revision does not show that a canary works.</summary>
+    private const double BrokenRate = 0.5;
+
+    /// <summary>Each new message is a write, an event and a new version of the service.</summary>
+    private static readonly TimeSpan MessageInterval = TimeSpan.FromMinutes(1);
+
+    public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
+        && !service.UpdateStatus!.HasFailed && CanaryOptions.HasAnalysis(service.Spec);
+
+    public static List<ServiceTask> TasksOf(StateSnapshot state, Service service) =>
+        [.. state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)];
+
+    /// <returns>the same changes as <c>service promote</c> or <c>service abort</c>, a new message, or nothing</returns>
+    public static ImmutableArray<Change> Decide(
+        StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
+    {
+        var (step, reason) = Judge(state, service, evidence, now);
+        var (status, text) = (service.UpdateStatus!, $"{reason} ({Numbers(evidence)})");
+        switch (step)
+        {
+            case CanaryStep.Promote:
+                return [Revisions.Promoted(service, now, PromotedPrefix + text)];
+            case CanaryStep.RollBack when
+                Revisions.Back(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } back:
+                return back;
+            case CanaryStep.RollBack or CanaryStep.Pause:
+                return Becomes(status with
+                {
+                    State = UpdateState.Paused, HasFailed = true, Message = $"canary not promoted: {text}",
+                });
+            default:
+                var message = $"canary analysis: {text}";
+                var isNews = !status.Message.StartsWith($"canary analysis: {reason} (", StringComparison.Ordinal)
+                    || (message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
+                return isNews ? Becomes(status with { State = UpdateState.Updating, Message = message }) : [];
+        }
+
+        ImmutableArray<Change> Becomes(UpdateStatus next) =>
+            [Change.Update(service with { Meta = service.Meta.Touched(now), UpdateStatus = next })];
+    }
+
+    public static CanaryVerdict Judge(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
+    {
+        var (spec, canary, old) = (service.Spec, evidence.Canary, evidence.Old);
+        var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
+        var tolerance = Text($"{points:0.###} percentage point{(points == 1 ? "" : "s")}");
+        if (canary.Failures >= MinFailures && LeastExcess(canary, old) > points / 100)
+            return new(CanaryStep.RollBack, $"its error rate exceeds the old revision's by more than {tolerance}");
+        // An ejected task receives almost no requests, so its error rate would stay inconclusive.
+        var isEjected = evidence is { OldDuringEjection: not null, IsOldEjected: false };
+        if (isEjected && evidence.OldDuringEjection is { Attempts: >= MinFailures, ErrorRate: <= HealthyRate }
+            && old.ErrorRate <= HealthyRate)
+            return new(CanaryStep.RollBack, "the circuit breaker ejected it while the old revision was healthy");
+
+        var (readyAt, minimum) = (ReadyAt(state, service), CanaryOptions.MinRequests.Of(spec));
+        var start = readyAt > evidence.Since ? readyAt.Value : evidence.Since;
+        var awaited = readyAt is null ? "the canary tasks to become ready"
+            : now < start + duration ? $"the end of the analysis period of {Text(duration)}"
+            : isEjected ? "the circuit breaker to readmit the canary"
+            : canary.Attempts < minimum ? Text($"at least {minimum} requests to the canary")
+            : canary.ErrorRate >= BrokenRate ? "a conclusive result: most requests to the canary fail"
+            : canary.ErrorRate - old.ErrorRate > (points / 100) + 1e-9
+                ? $"a conclusive result: the error rates differ by more than {tolerance}, but possibly by chance"
+            : null;
+        if (awaited is null)
+            return new(CanaryStep.Promote, canary.Attempts == 0
+                ? "it received no requests, and none are required"
+                : $"its error rate is at most {tolerance} above the old revision's");
+        var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
+        if (now - evidence.Since < limit)
+            return new(CanaryStep.Wait, $"waiting for {awaited}");
+        return new((spec.Update ?? new UpdatePolicy()).FailureAction switch
+        {
+            FailureAction.Pause => CanaryStep.Pause,
+            FailureAction.Rollback => CanaryStep.RollBack,
+            FailureAction.Continue => CanaryStep.Promote,
+        }, $"the analysis waited {Text(limit)} for {awaited}");
+    }
+
+    /// <returns>when the last canary task started; null while one is missing or not ready</returns>
+    private static DateTimeOffset? ReadyAt(StateSnapshot state, Service service)
+    {
+        var (tasks, upToDate) = (TasksOf(state, service), new UpToDate(state, service));
+        var canaries = tasks.FindAll(task => task.Revision == service.TemplateRevision);
+        var isComplete = canaries.Count >= service.UpdateStatus!.Canary
+            || tasks.GroupBy(task => task.Place).All(slot => slot.Any(upToDate.Is));
+        return isComplete && canaries.TrueForAll(task => task.Status.Serves)
+            ? canaries.Max(task => task.RunningSince)
+            : null;
+    }
+
+    /// <summary>
+    /// The lower confidence bound of the difference of the error rates, from their Wilson intervals. An old revision
+    /// without attempts counts as flawless.
+    /// </summary>
+    private static double LeastExcess(AttemptTally canary, AttemptTally old) =>
+        canary.ErrorRate - old.ErrorRate - double.Hypot(Margin(canary, -1), Margin(old, 1));
+
+    private static double Margin(AttemptTally tally, int side)
+    {
+        if (tally.Attempts == 0)
+            return 0;
+        var (rate, weight) = (tally.ErrorRate, Confidence * Confidence / tally.Attempts);
+        var spread = Math.Sqrt((weight * rate * (1 - rate)) + (weight * weight / 4));
+        return ((rate + (weight / 2) + (side * spread)) / (1 + weight)) - rate;
+    }
+
+    private static string Numbers(CanaryEvidence evidence) =>
+        $"failed requests: canary {Text(evidence.Canary)}, old revision {Text(evidence.Old)}"
+        + (evidence.MissingNodes > 0 ? Text($"; nodes that did not respond: {evidence.MissingNodes}") : "");
+
+    private static string Text(AttemptTally tally) => Text($"{tally.Failures} of {tally.Attempts}")
+        + (tally.Failures > 0 ? Text($" = {tally.ErrorRate * 100:0.##}%") : "");
+
+    private static string Text(TimeSpan time) => DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);
+
+    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+}
