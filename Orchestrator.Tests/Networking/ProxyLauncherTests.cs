@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Time.Testing;
 using Orchestrator.Networking.Proxying;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Integration;

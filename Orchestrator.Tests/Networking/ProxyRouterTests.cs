@@ -102,8 +102,8 @@ internal sealed class ProxyRouterTests
         using var socket = new NetworkSpace(await lab.RouterOfAsync(lab.Hosts[0])).Tcp();
         socket.Bind(new IPEndPoint(IPAddress.Parse("169.254.0.1"), 0));
         using var limit = new CancellationTokenSource(Eventually.Patience);
-        var error = Assert.ThrowsAsync<SocketException>(async () => await socket.ConnectAsync(IPEndPoint.Parse("10.0.1.99:8080"), limit.Token));
-        Assert.That(error.SocketErrorCode, Is.EqualTo(SocketError.ConnectionRefused));
+        var error = await Assert.ThrowsAsync<SocketException>(async () => await socket.ConnectAsync(IPEndPoint.Parse("10.0.1.99:8080"), limit.Token));
+        Assert.That(error!.SocketErrorCode, Is.EqualTo(SocketError.ConnectionRefused));
     }
 
     /// <param name="proxy">a shell command to run instead of the proxy</param>

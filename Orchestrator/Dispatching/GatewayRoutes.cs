@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives.Collections;
@@ -39,11 +40,13 @@ internal sealed record GatewayRoutes
     {
         if (Dependents.IsEmpty)
             return [];
-        if (!ReferenceEquals(StoredSettings(before), StoredSettings(after)))
+        if (!ReferenceEquals(CertificateSources.SettingsOf(before), CertificateSources.SettingsOf(after)))
             return DependentsOf(AnyDomain);
         return MapDifference.Between(before.Secrets, after.Secrets)
             .SelectMany(change => new[] { change.Before, change.After }).OfType<Secret>()
             .Select(secret => SecretKey(secret.Namespace, secret.Name))
+            .Concat(MapDifference.Between(before.All(StoredKinds.Certificates), after.All(StoredKinds.Certificates))
+                .Select(change => HostKey(change.Key)))
             .SelectMany(DependentsOf);
     }
 
@@ -55,8 +58,8 @@ internal sealed record GatewayRoutes
         foreach (var service in MapDifference.Between(before, after))
         {
             var (old, now) = (service.Before ?? ServiceRoutes.None, service.After ?? ServiceRoutes.None);
-            hosts.UnionWith(old.Certificates.Except(now.Certificates).Concat(now.Certificates.Except(old.Certificates))
-                .Select(certificate => certificate.Host));
+            if (!old.Certificates.SequenceEqual(now.Certificates))
+                hosts.UnionWith(old.Certificates.Concat(now.Certificates).Select(certificate => certificate.Host));
             if (old.Inputs.SequenceEqual(now.Inputs))
                 continue;
             isSame = false;
@@ -90,19 +93,17 @@ internal sealed record GatewayRoutes
     {
         if (Dependents.IsEmpty)
             return Settings is null ? this : this with { Settings = null };
-        var stored = StoredSettings(state);
+        var stored = state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
         var settings = new ProxySettings
         {
             TrustedProxies = stored?.TrustedProxies ?? [],
             ProxyProtocolPeers = stored?.ProxyProtocolPeers ?? [],
+            AcmeThumbprint = ServedCertificates.Thumbprint(state),
         };
         return Settings is not null && Canonical.Same(Settings, settings) ? this : this with { Settings = settings };
     }
 
     private IEnumerable<string> DependentsOf(string input) => Dependents.StartingWith(input).Select(pair => pair.Value);
-
-    private static GatewaySettings? StoredSettings(StateSnapshot state) =>
-        state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
     private static string HostKey(string host) => $"host {host} ";
 

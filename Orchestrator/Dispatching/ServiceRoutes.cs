@@ -61,6 +61,7 @@ internal sealed record ServiceRoutes
             Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsPublished = isPublished,
+            Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
             Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, told?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;

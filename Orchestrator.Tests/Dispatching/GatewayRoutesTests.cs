@@ -1,0 +1,148 @@
+using System.Text;
+using Orchestrator.Dispatching;
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Scheduling;
+using Orchestrator.Serialization;
+using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
+
+namespace Orchestrator.Tests.Dispatching;
+
+/// <summary>What a node without tasks receives for the domains of other nodes' tasks.</summary>
+public sealed class GatewayRoutesTests
+{
+    private ControlPlane _plane = null!;
+    private RouteTable _table = null!;
+    private SessionNetworks _session = null!;
+    private ServiceId _web;
+
+    [SetUp]
+    public void SetUp()
+    {
+        _plane = NetworkedPlane.Create();
+        Assert.That(_plane.Propose(new Transaction { Format = Formats.Gateway }).Refusal, Is.Null);
+        _plane.AddNetwork("app");
+        _plane.AddNetworkedNode("one", 1);
+        _plane.AddNetworkedNode("idle", 2);
+        _web = AddService("web", (GatewayOptions.Domains, "web.test"), (GatewayOptions.Port, "8080"), (GatewayOptions.BasicAuth, "users"));
+        AddService("shop", (GatewayOptions.Domains, "shop.test"));
+        _plane.AddNetworkedTask(_web, "t1", "one");
+        (_table, _session) = (RouteTable.Of(_plane.State), new SessionNetworks());
+    }
+
+    [Test]
+    public void Every_node_receives_a_service_with_a_domain_and_its_tasks()
+    {
+        var set = Next()!;
+        Assert.That(set.Services.Select(service => service.Http!.Routes.Single().Host), Is.EquivalentTo(["web.test", "shop.test"]));
+        Assert.That((set.Tasks.Single().HttpPort, set.Tasks.Single().Revision), Is.EqualTo((8080, _plane.State.Service(_web)!.TemplateRevision)));
+    }
+
+    [Test]
+    public void A_secret_is_sent_only_with_the_service_that_names_it()
+    {
+        Next();
+        AddSecret("other", "x");
+        Assert.That(Next(), Is.Null);
+        AddSecret("Users", "user:hash");
+        Assert.That(Next()!.Services.Single().Http!.Gateway.BasicAuth, Is.EqualTo("user:hash"));
+    }
+
+    [Test]
+    public void Certificates_and_settings_are_sent_as_differences()
+    {
+        PutCertificate("shop.test", "shop key");
+        Assert.That(Next()!.Certificates, Has.Length.EqualTo(1));
+        PutCertificate("web.test", "web key");
+        var added = Next()!;
+        Assert.That(added.Certificates.Single().PrivateKey, Is.EqualTo("web key"));
+        Assert.That(added, Has.Property("Services").Empty.And.Property("Proxy").Null);
+
+        _plane.Apply(Change.Create(new GatewaySettings { TrustedProxies = ["192.0.2.0/24"] }));
+        var changed = Next()!;
+        Assert.That(changed.Proxy!.TrustedProxies, Is.EqualTo(["192.0.2.0/24"]));
+        Assert.That(changed, Has.Property("Services").Empty.And.Property("Certificates").Empty);
+
+        _plane.Apply(Change.Delete(_plane.State.Service(_web)!));
+        Assert.That(Next()!.GoneCertificates, Is.EqualTo(["web.test"]));
+    }
+
+    [Test]
+    public void An_older_agent_receives_no_key_and_no_password()
+    {
+        PutCertificate("web.test", "secret key");
+        AddSecret("users", "user:secret");
+        var set = Next(hasGateway: false)!;
+        Assert.That(set.Services, Is.Not.Empty);
+        Assert.That(Encoding.Latin1.GetString(RecordSerializer.Serialize(set)), Does.Not.Contain("secret"));
+    }
+
+    [Test]
+    public void An_older_node_is_unfit_for_a_domain_and_for_the_callers_of_a_mesh_port()
+    {
+        var caller = AddService("caller");
+        Assert.That((NeedsProxy(_web), NeedsProxy(caller)), Is.EqualTo((true, false)));
+        AddService("api", (HttpOptions.Ports, "80"));
+        Assert.That(NeedsProxy(caller));
+
+        bool NeedsProxy(ServiceId id) => SchedulingRequest.Of(_plane.State.Service(id)!, _plane.State).Needs.HasFlag(AgentAbilities.Gateway);
+    }
+
+    [Test]
+    public void All_differences_together_give_the_complete_set([Range(1, 10)] int seed)
+    {
+        var (random, mirror) = (new Random(seed), new NetworkMirror());
+        for (var step = 0; step < 40; step++)
+        {
+            var host = $"h{random.Next(3)}.test";
+            var services = _plane.State.Services.Values.ToArray();
+            switch (random.Next(4))
+            {
+                case 0:
+                    AddService($"s{step}", (GatewayOptions.Domains, $"{host}/{step}"), (GatewayOptions.Tls, random.Next(3) == 0 ? "off" : "internal"));
+                    break;
+                case 1 when services.Length > 0:
+                    _plane.Apply(Change.Delete(services[random.Next(services.Length)]));
+                    break;
+                case 2 when _plane.State.All(StoredKinds.Certificates).GetValueOrDefault(host) is { } row:
+                    _plane.Apply(Change.Delete(row));
+                    break;
+                default:
+                    PutCertificate(host, $"key {step}");
+                    break;
+            }
+            if (Next() is { } set)
+                mirror.Take(set);
+            var complete = new SessionNetworks().Next(RouteTable.Of(_plane.State), _plane.State.Node(new("idle"))!)!;
+            Assert.That(mirror.Rows, Is.EqualTo(NetworkMirror.Of(complete).Rows));
+        }
+    }
+
+    private NetworkSet? Next(bool hasGateway = true)
+    {
+        var (before, node) = (_table, _plane.State.Node(new("idle"))!);
+        _table = _table.After(_plane.State);
+        var set = _session.Next(_table, node, hasGateway);
+        Assert.That(set is null or { Complete: true } || new RouteNews(before, _table).Concerns(node.Id), "the session is woken");
+        return set;
+    }
+
+    private ServiceId AddService(string name, params (ServiceOption Option, string Text)[] options) => _plane.AddService(
+        name, 0, spec => spec with
+        {
+            Labels = StringMap.Empty.AddRange(options.Select(one => KeyValuePair.Create(one.Option.Label, one.Text))),
+            Template = spec.Template with { Networks = [new NetworkAttachment { Network = "net-app" }] },
+        });
+
+    private void AddSecret(string name, string text) =>
+        _plane.Apply(Change.Create(new Secret { Id = new FileId(name), Name = name, Data = Encoding.UTF8.GetBytes(text) }));
+
+    private void PutCertificate(string host, string key)
+    {
+        var issued = new IssuedCertificate { PrivateKey = key };
+        _plane.Apply(_plane.State.All(StoredKinds.Certificates).GetValueOrDefault(host) is { } row
+            ? Change.Update(row with { Current = issued })
+            : Change.Create(new DomainCertificate { Host = host, Current = issued }));
+    }
+}
