@@ -54,6 +54,7 @@ public sealed class ProxiedRequestTests
         var story = new TaskStory(Assignments.Networked() with
         {
             ServiceLabels = StringMap.Empty.Add(GatewayOptions.Domains.Label, "web.test").Add(GatewayOptions.Port.Label, "8080"),
+            HttpPorts = [8080],
         })
         { Listens = false };
         story.Run();

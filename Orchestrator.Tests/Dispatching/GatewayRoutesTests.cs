@@ -2,6 +2,7 @@ using System.Text;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Orchestration;
 using Orchestrator.Scheduling;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
@@ -12,6 +13,8 @@ namespace Orchestrator.Tests.Dispatching;
 /// <summary>What a node without tasks receives for the domains of other nodes' tasks.</summary>
 public sealed class GatewayRoutesTests
 {
+    private const string Hash = "$2y$05$c4WoMPo3SXsafkva.HHa6uXQZWr7oboPiC2bT/r7q1BB8I2s0BRqC";
+
     private ControlPlane _plane = null!;
     private RouteTable _table = null!;
     private SessionNetworks _session = null!;
@@ -25,6 +28,7 @@ public sealed class GatewayRoutesTests
         _plane.AddNetwork("app");
         _plane.AddNetworkedNode("one", 1);
         _plane.AddNetworkedNode("idle", 2);
+        AddSecret("Users", $"secret:{Hash}");
         _web = AddService("web", (GatewayOptions.Domains, "web.test"), (GatewayOptions.Port, "8080"), (GatewayOptions.BasicAuth, "users"));
         AddService("shop", (GatewayOptions.Domains, "shop.test"));
         _plane.AddNetworkedTask(_web, "t1", "one");
@@ -45,8 +49,10 @@ public sealed class GatewayRoutesTests
         Next();
         AddSecret("other", "x");
         Assert.That(Next(), Is.Null);
-        AddSecret("Users", "user:hash");
-        Assert.That(Next()!.Services.Single().Http!.Gateway.BasicAuth, Is.EqualTo("user:hash"));
+        var present = _plane.State.SecretNamed("users")!;
+        var rotated = present with { Id = new FileId("next"), Data = Encoding.UTF8.GetBytes($"user:{Hash}") };
+        _plane.Apply([.. FileVersions.Succession(_plane.State, present, rotated, _plane.Now)]);
+        Assert.That(Next()!.Services.Single().Http!.Gateway.BasicAuth, Is.EqualTo($"user:{Hash}"));
     }
 
     [Test]
@@ -72,7 +78,6 @@ public sealed class GatewayRoutesTests
     public void An_older_agent_receives_no_key_and_no_password()
     {
         PutCertificate("web.test", "secret key");
-        AddSecret("users", "user:secret");
         var set = Next(hasGateway: false)!;
         Assert.That(set.Services, Is.Not.Empty);
         Assert.That(Encoding.Latin1.GetString(RecordSerializer.Serialize(set)), Does.Not.Contain("secret"));
@@ -100,7 +105,7 @@ public sealed class GatewayRoutesTests
             switch (random.Next(4))
             {
                 case 0:
-                    AddService($"s{step}", (GatewayOptions.Domains, $"{host}/{step}"), (GatewayOptions.Tls, random.Next(3) == 0 ? "off" : "internal"));
+                    AddService($"s{step}", (GatewayOptions.Domains, $"{host}/{step}"), (GatewayOptions.Tls, host == "h0.test" ? "off" : "internal"));
                     break;
                 case 1 when services.Length > 0:
                     _plane.Apply(Change.Delete(services[random.Next(services.Length)]));

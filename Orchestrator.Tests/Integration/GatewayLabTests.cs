@@ -180,7 +180,8 @@ internal sealed class GatewayLabTests
     public async Task Without_domains_and_mesh_ports_there_is_no_proxy_and_port_80_is_free()
     {
         await Task.WhenAll(Services.Select(service => _gateway.UpdateAsync(
-            service, "-d", "--domain-rm", $"{service}.test", "--http-port-rm", "8080")));
+            service, "-d", "--domain-rm", $"{service}.test", "--http-port-rm", "8080",
+            "--label-rm", "swarmnet.domain.port", "--label-rm", "swarmnet.domain.tls")));
         try
         {
             await Eventually.True("no proxy", () => Hosts.All(host => _gateway.Proxies(host).IsEmpty));

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Model;
 using Orchestrator.Networking;
 using Orchestrator.Tests.Builders;
@@ -16,7 +18,7 @@ internal sealed class ProxyRouterTests
     private const string Url = "http://web.test/";
 
     [Test]
-    public async Task A_single_host_serves_after_a_reboot_without_a_manager_and_keeps_no_proxy_when_it_leaves()
+    public async Task A_single_host_serves_HTTPS_after_a_reboot_without_a_manager_and_keeps_no_proxy_when_it_leaves()
     {
         await using var lab = await CreateAsync(1);
         var host = lab.Hosts[0];
@@ -25,15 +27,27 @@ internal sealed class ProxyRouterTests
         Assert.That(File.GetUnixFileMode(Path.Combine(host.Settings.ProxyDirectory, ProxyFiles.Config)),
             Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
 
-        await Eventually.True("the saved view", () => new ViewFile(host.Settings).Load() is { Services.IsEmpty: false });
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var now = TimeProvider.System.GetUtcNow();
+        using var certificate = new CertificateRequest("CN=web.test", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
+        var http = lab.Services["web"].Http!;
+        lab.Services["web"] = lab.Services["web"] with { Http = http with { Routes = [http.Routes[0] with { Tls = CertificateSource.Secret }] } };
+        host.Network.Take(lab.SetFor(host) with
+        {
+            Certificates = [new ServedCertificate { Host = "web.test", Chain = certificate.ExportCertificatePem(), PrivateKey = key.ExportPkcs8PrivateKeyPem() }],
+        });
+        var secure = await lab.ClientSpace.WaitProxiedAsync(host.Address6, "https://web.test/");
+        Assert.That(secure.Headers["x-forwarded-for"], Is.EqualTo(RouterLab.Client6));
+
+        await Eventually.True("the saved view", () => new ViewFile(host.Settings).Load() is { Certificates.IsEmpty: false });
         await host.StopAsync();
         await lab.LoseKernelStateAsync(host);
         Programs.Kill(Proxies(host).Single());
         Directory.Delete(host.Settings.ProxyDirectory, recursive: true);
         host.Start();
-        using var client = lab.ClientSpace.ClientOf(host.Address);
+        using var client = lab.ClientSpace.ClientOf(host.Address, presented => presented.Thumbprint == certificate.Thumbprint);
         await Eventually.Get(
-            "a response of the gateway, whose task is gone", () => client.GetAsync(new Uri(Url)), response => (int)response.StatusCode is 502 or 503);
+            "a response of the gateway, whose task is gone", () => client.GetAsync(new Uri("https://web.test/")), response => (int)response.StatusCode is 502 or 503);
 
         await host.Network.RemoveAsync(CancellationToken.None);
         await Eventually.True("no proxy", () => Proxies(host).IsEmpty);

@@ -331,7 +331,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _obstacle = "";
             if (isNews)
                 _signal.Set(); // tasks may wait for it
-            if (isNews || look)
+            if (isNews || look || _saved.IsUrgent(view))
                 Save(view);
         }
         finally

@@ -126,8 +126,9 @@ internal sealed partial class ProxyKeeper(
         Directory.CreateDirectory(settings.Directory);
         var reports = await ConfigureAsync(ct);
         var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
-        if (record.Pid != _pid && (_pid = record.Pid) != 0)
-            Running(logger, _pid);
+        if (record.Pid != _pid && record.Pid != 0)
+            Running(logger, record.Pid);
+        _pid = record.Pid;
         if (record.Pid != 0)
             await DivertAsync(_config, ct);
         else if (!_mesh.HasFailed || !_mesh.Targets.IsEmpty)
@@ -196,9 +197,12 @@ internal sealed partial class ProxyKeeper(
         var targets = ProxyConfigs.MeshTargets(config.Services).ToImmutableHashSet();
         if (!_mesh.HasFailed && targets.SetEquals(_mesh.Targets))
             return;
-        if (_hasTproxy is null && !targets.IsEmpty
-            && (_hasTproxy = await ProxyRules.HasTproxyAsync(programs, settings.HasIpv6, ct)) == false)
-            NoTproxy(logger);
+        if (_hasTproxy is null && !targets.IsEmpty)
+        {
+            _hasTproxy = await ProxyRules.HasTproxyAsync(programs, settings.HasIpv6, ct);
+            if (_hasTproxy == false)
+                NoTproxy(logger);
+        }
         _mesh = new MeshDiversion(targets, _hasTproxy == true);
     }
 

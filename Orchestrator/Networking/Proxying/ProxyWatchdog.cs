@@ -23,7 +23,8 @@ internal static class ProxyWatchdog
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)
             {
                 if (e.Message != logged)
-                    log.Write($"cannot restart the proxy: {logged = e.Message}");
+                    log.Write($"cannot restart the proxy: {e.Message}");
+                logged = e.Message;
             }
             catch (OperationCanceledException)
             {
