@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Allocation;
@@ -15,7 +17,8 @@ public static class ServiceClaims
     {
         service = null;
         var own = state.In(wanted.Namespace);
-        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec);
+        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec)
+            ?? RouteAdmission.Check(own, wanted)?.Message;
         if (problem is not null || !PublishedPorts.TryChoose(state.Unscoped, wanted, out var ports, out problem)
             || !TryFindAddresses(state, wanted, out var addresses, out problem))
             return false;
@@ -56,7 +59,7 @@ public static class ServiceClaims
         }
         var isIsolated = spec is { Namespace.Length: > 0, Template.Networks.IsEmpty: true }
             && !Dependencies.Of(spec).Any(dependency => dependency.Network);
-        return (publishes || isIsolated) && state.NetworksOf(spec).IsEmpty
+        return (publishes || isIsolated || GatewayOptions.ChangesNetworks(spec)) && state.NetworksOf(spec).IsEmpty
             ? "service needs ingress network, but no ingress network is present: "
                 + "swarmnet network create --driver overlay --ingress ingress"
             : null;

@@ -1,3 +1,5 @@
+using Orchestrator.Allocation;
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -22,7 +24,12 @@ internal sealed record ServiceRoutes
     /// <summary>Who is on one of them is told.</summary>
     public ImmutableArray<NetworkId> Networks { get; private init; } = [];
 
-    /// <summary>Every node passes on what comes to its published ports.</summary>
+    public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
+
+    /// <inheritdoc cref="GatewayRoutes.InputsOf"/>
+    public ImmutableArray<string> Inputs { get; private init; } = [];
+
+    /// <summary>Every node forwards the traffic for its published ports and domains.</summary>
     private bool IsPublished { get; init; }
 
     /// <param name="before">of an earlier state; rows that say the same stay the same objects</param>
@@ -31,7 +38,9 @@ internal sealed record ServiceRoutes
     {
         var service = state.Service(id);
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
-        var isPublished = service is { IngressPorts.IsEmpty: false };
+        var told = service is null ? null : RowOf(state, service);
+        var hasDomain = told?.Http is { Routes.IsEmpty: false };
+        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false };
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         foreach (var task in state.TasksOf(id).Values)
@@ -40,9 +49,9 @@ internal sealed record ServiceRoutes
                 continue;
             tasks.Add(row);
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
-            isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true;
+            isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
+                || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
         }
-        var told = service is null ? null : RowOf(state, service);
         networks.UnionWith(told?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
         if (told is null && tasks.Count == 0)
             return null;
@@ -52,6 +61,8 @@ internal sealed record ServiceRoutes
             Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsPublished = isPublished,
+            Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
+            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, told?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
@@ -73,9 +84,11 @@ internal sealed record ServiceRoutes
                 Name = state.NameOf(task),
                 Namespace = state.SpecOf(task).Namespace,
                 Node = node.Number,
-                Addresses = DefaultRouteFirst(state, task.Addresses),
+                Addresses = DefaultRouteFirst(state, task),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
                 IsWanted = IsWanted(task),
+                Revision = task.Revision,
+                HttpPort = HttpServices.InferredPort(state, task),
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
@@ -92,13 +105,22 @@ internal sealed record ServiceRoutes
         || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(node));
 
     /// <summary>
-    /// Published ports lead to the first address, which must be on the interface that replies leave by: otherwise
-    /// <c>rp_filter</c> drops the request, and a UDP reply has the wrong source.
+    /// Published ports and proxies use the first address, which must be on the interface that replies leave by:
+    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. The node prefers a network
+    /// that is not internal, and then one on which the task has an IPv6 address.
     /// </summary>
-    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(
-        StateSnapshot state, ImmutableArray<NetworkAddress> addresses) => addresses.Length == 1
-        ? addresses
-        : [.. addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })];
+    private static ImmutableArray<NetworkAddress> DefaultRouteFirst(StateSnapshot state, ServiceTask task)
+    {
+        if (task.Addresses.Length == 1)
+            return task.Addresses;
+        var publishes = state.SpecOf(task).Endpoint is { Ports.IsEmpty: false };
+        return
+        [
+            .. task.Addresses.OrderBy(address => state.Network(address.Network) is { Spec.Internal: true })
+                .ThenByDescending(address => address.Address6.Length > 0
+                    && (publishes || state.Network(address.Network) is { Spec.Ipv6: true })),
+        ];
+    }
 
     /// <summary>What is published anew with another target leads to the former one at tasks of before.</summary>
     /// <param name="own">as the task was made</param>
@@ -136,6 +158,8 @@ internal sealed record ServiceRoutes
             BySource = ServiceOptions.BalanceBySource.Of(service.Spec),
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
+            Http = HttpServices.Of(state, service),
+            Policy = NetworkPolicies.Of(state, service),
         };
     }
 
@@ -166,11 +190,13 @@ internal sealed record ServiceRoutes
 
     private static bool SaysSame(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
+        && one.HttpPort == other.HttpPort && one.Revision == other.Revision
         && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
         && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan());
 
     private bool IsSameAs(ServiceRoutes other) =>
         ReferenceEquals(Service, other.Service) && ReferenceEquals(Tasks, other.Tasks)
-        && IsPublished == other.IsPublished && Networks.AsSpan().SequenceEqual(other.Networks.AsSpan());
+        && IsPublished == other.IsPublished && Networks.AsSpan().SequenceEqual(other.Networks.AsSpan())
+        && Inputs.SequenceEqual(other.Inputs) && Certificates.SequenceEqual(other.Certificates);
 }
