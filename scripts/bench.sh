@@ -3,13 +3,15 @@
 #
 #   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network, access, images (these need root and dockerd),
-#                                    api, daemon, metrics, page, raft, scheduler, fleet, micro
+#                                    api, daemon, gateway, metrics, page, raft, scheduler, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
 #
 # api: also compares creates by a user with those on the socket of the last release (scripts/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
+#
+# gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 #
 # micro: single components (API, Raft node and core, serializer). The results are text on stderr.
 #
@@ -40,10 +42,10 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
-  [daemon]=DaemonBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
+  [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
-names=(start lifecycle network access images api daemon metrics page raft scheduler)
+names=(start lifecycle network access images api daemon gateway metrics page raft scheduler)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -90,6 +92,7 @@ for name in "${names[@]}"; do
       continue ;;
     raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
+    gateway) scripts/need-packages.sh nginx-light caddy nghttp2-client ;;
     start | lifecycle | network | access | images)
       scripts/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/need-packages.sh docker.io

@@ -21,6 +21,8 @@ internal sealed partial class TutorialTests
         ["swarmnet volume ls"] = "app_data .*host[123]",
         ["docker exec $(docker ps -qf name=app_writer) wc -l /ledger/acknowledged"] = "^[1-9]",
         ["curl http://127.0.0.1:8080/"] = "nginx",
+        ["swarmnet route ls"] = "app.test .* web .* 80 .* internal .* 2 .*ready",
+        ["curl --cacert ~/ca.pem --resolve app.test:443:127.0.0.1 https://app.test/"] = "nginx",
     };
 
     private readonly List<DaemonProcess> _daemons = [];
