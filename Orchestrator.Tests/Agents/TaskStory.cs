@@ -31,6 +31,9 @@ internal sealed class TaskStory
     /// <summary>It takes connections at its ports.</summary>
     public bool Listens { get; set; } = true;
 
+    /// <summary>What a port scan finds.</summary>
+    public ImmutableArray<uint> OpenPorts { get; set; } = [];
+
     /// <summary>Others have connections to it.</summary>
     public bool IsInUse { get; set; }
 
@@ -148,6 +151,7 @@ internal sealed class TaskStory
         };
         Apply(TaskProgress.Succeed(View, call, call switch
         {
+            ScanPorts => Container! with { Listening = OpenPorts },
             Step.Probe => Listens ? Container : null,
             Step.Drain drain => IsUnserved || (IsInUse && !drain.OnlyUnserved) ? Container : null,
             _ => Container,

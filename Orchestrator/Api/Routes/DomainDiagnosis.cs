@@ -70,8 +70,8 @@ internal static class DomainDiagnosis
         let problem = ProblemOf(node)
         where problem is not null
         group node.Description.Hostname by problem into same
-        select new Finding(Severity.Error, Check, $"the gateway does not serve on {Names([.. same])}: {same.Key}",
-            "requests that DNS sends to such a node fail, and so may the CA's validation",
+        select new Finding(Severity.Error, Check, $"the gateway has a problem on {Names([.. same])}: {same.Key}",
+            "requests that DNS sends to such a node may fail, and so may the CA's validation",
             "fix the cause on the node, or remove the node's address from DNS");
 
     private static string? ProblemOf(Node node)
@@ -80,9 +80,11 @@ internal static class DomainDiagnosis
             return problem;
         if (!node.Description.Abilities.HasFlag(AgentAbilities.Gateway))
             return "the version of swarmnet there has no gateway";
+        if (node.Description.Networking!.ProxyError is { Length: > 0 } error)
+            return error;
         string[] taken =
         [
-            .. node.Description.Networking!.TakenPorts.Where(port =>
+            .. node.Description.Networking.TakenPorts.Where(port =>
                 port.StartsWith($"tcp/{GatewayRules.HttpPort} ", StringComparison.Ordinal)
                 || port.StartsWith($"tcp/{GatewayRules.HttpsPort} ", StringComparison.Ordinal)),
         ];

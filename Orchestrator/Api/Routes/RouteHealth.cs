@@ -76,8 +76,8 @@ internal sealed class RouteHealth
         var error = status.Error.Length > 0 ? $": {status.Error}" : "";
         var remedy = route.Tls == CertificateSource.Secret
             ? "store a valid certificate in the secret of --domain-certificate"
-            : (route.Tls == CertificateSource.Acme ? "the CA must reach the host on port 80" : "see the leader's log")
-                + (status.NextAttempt is { } next ? $"; the next attempt is at {Text(next)}" : "");
+            : $"remove the cause, then run swarmnet certificate renew {route.Host}{Namespaces.Flag(_service.Namespace)}"
+                + (status.NextAttempt is { } next ? $", or wait for the attempt at {Text(next)}" : "");
         return status.State switch
         {
             CertificateState.Valid => null,
