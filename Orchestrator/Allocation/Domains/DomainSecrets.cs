@@ -11,10 +11,11 @@ internal static class DomainSecrets
     public static IEnumerable<Secret> Of(StateSnapshot state, ServiceSpec spec) =>
         GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<Secret>();
 
-    public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) => file is Secret { IsReplaced: false }
-        ? state.Claims.StartingWith(RouteIndex.OnSecret(file.Namespace, file.Name))
-            .Select(claim => state.Unscoped.Services[claim.Value])
-        : [];
+    public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
+        file is Secret { IsReplaced: false }
+            ? state.Claims.StartingWith(RouteIndex.OnSecret(file.Namespace, file.Name))
+                .Select(claim => state.Unscoped.Services[claim.Value])
+            : [];
 
     /// <summary>
     /// Docker's client does not add the stack's prefix to names in labels. A name that exists is kept, so that a stored

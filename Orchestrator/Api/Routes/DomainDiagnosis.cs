@@ -134,8 +134,8 @@ internal static class DomainDiagnosis
                 ? new(Severity.Ok, Check, $"{what}, but the CA reached the gateway")
                 : new(Severity.Warn, Check, what,
                     (isIpv6 ? "the CA and most clients try IPv6 first; " : "")
-                    + "the record is right only if a node has the address, or NAT, a load balancer or a CDN forwards it",
-                    $"check that the address leads to a node, or {(isIpv6 ? "remove" : "correct")} the {record} record");
+                    + "this works only if a node has the address, or NAT, a load balancer or a CDN forwards it",
+                    $"check that it leads to a node, or {(isIpv6 ? "remove" : "correct")} the {record} record");
         }
         foreach (var address in found.Where(one => nodes.Contains(one) && nodes[one].All(node => node.IsDown)))
             yield return new(Severity.Warn, Check,

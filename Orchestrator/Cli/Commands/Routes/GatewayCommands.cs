@@ -49,7 +49,7 @@ internal static class GatewayCommands
             ProxyProtocolPeers = peers.Apply(settings.ProxyProtocolPeers ?? []),
         }, ct);
         if (trusted.Added.Concat(peers.Added).Any(range => range.EndsWith("/0", StringComparison.Ordinal)))
-            run.Error.WriteLine("Warning: every client can now choose the address that allow-lists and rate limits see");
+            run.Error.WriteLine("Warning: any client can now forge the address that allow-lists and rate limits see");
         return ExitCode.Ok;
     }
 
@@ -63,7 +63,8 @@ internal static class GatewayCommands
         /// <summary>A mistyped removal is an error, because the range that was meant would stay trusted.</summary>
         public string[] Apply(IReadOnlyList<string> ranges) => Removed.Except(ranges).FirstOrDefault() is { } unknown
             ? throw new CliException(
-                ExitCode.NotFound, $"{FlagName}-rm: {unknown} is not in the list", null, "See: swarmnet gateway inspect")
+                ExitCode.NotFound, $"{FlagName}-rm: {unknown} is not in the list", null,
+                "See: swarmnet gateway inspect")
             : [.. ranges.Except(Removed).Union(Added)];
 
         private static string[] Read(Invocation run, string flag) =>
