@@ -41,6 +41,21 @@ public sealed class RouteIndexTests
         Assert.That(new StateBuilder(StateSnapshot.Empty, 2) { Level = Formats.Gateway }.Load([.. plane.State.Services.Values]), Is.Null);
     }
 
+    [Test]
+    public void A_check_among_5000_routes_reads_one_other_service()
+    {
+        var plane = new ControlPlane();
+        plane.Apply([.. Enumerable.Range(0, 2500).Select(n => Change.Create(ServiceWith((2 * n) + 1, $"h{n}.a.test,a.test/p{n}", "auto")))]);
+        var reads = 0;
+        var index = new RouteIndex(plane.State.Claims, (_, key) =>
+        {
+            reads++;
+            return plane.State.Services[key];
+        });
+        Assert.That(index.ConflictOf(ServiceWith(9999, "new.a.test,a.test/new", "auto")), Is.Null);
+        Assert.That(reads, Is.EqualTo(1));
+    }
+
     private static Service RandomService(Random random)
     {
         var routes = Enumerable.Range(0, random.Next(1, 3)).Select(_ => Hosts[random.Next(Hosts.Length)] + Paths[random.Next(Paths.Length)]);

@@ -57,9 +57,10 @@ public static class ServiceClaims
             if (network.Spec.Ingress)
                 return $"Service cannot be explicitly attached to the ingress network \"{network.Spec.Name}\"";
         }
-        var isIsolated = spec is { Namespace.Length: > 0, Template.Networks.IsEmpty: true }
+        var joinsIngress = spec.Template.Networks.IsEmpty
+            && (spec.Namespace.Length > 0 || GatewayOptions.Domains.IsSet(spec))
             && !Dependencies.Of(spec).Any(dependency => dependency.Network);
-        return (publishes || isIsolated || GatewayOptions.ChangesNetworks(spec)) && state.NetworksOf(spec).IsEmpty
+        return (publishes || joinsIngress) && state.NetworksOf(spec).IsEmpty
             ? "service needs ingress network, but no ingress network is present: "
                 + "swarmnet network create --driver overlay --ingress ingress"
             : null;

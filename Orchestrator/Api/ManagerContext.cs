@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Audit;
+using Orchestrator.Api.Domains;
 using Orchestrator.Api.Logs;
-using Orchestrator.Api.Routes;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Primitives;

@@ -21,8 +21,9 @@ internal static class TargetPorts
     /// <summary>The same for all tasks of one revision.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision) =>
         service is null || !NeedsDetection(service.Spec) ? PortDetection.None
-        : revision == service.TemplateRevision && service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true }
-            ? PortDetection.Required
+        // Not in a rollback, which must also restore tasks whose port was never clear.
+        : revision == service.TemplateRevision
+            && service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused } ? PortDetection.Required
         : PortDetection.Reported;
 
     /// <summary>The declared ports that receive requests from the proxy.</summary>

@@ -1,4 +1,4 @@
-using Orchestrator.Cli.Commands.Routes;
+using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Specs;
 
 namespace Orchestrator.Cli.Commands.Services;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Commands.Routes;
+using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Words;

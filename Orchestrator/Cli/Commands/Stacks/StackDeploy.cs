@@ -1,4 +1,4 @@
-using Orchestrator.Cli.Commands.Routes;
+using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Convergence;
 

@@ -1,7 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
 
-namespace Orchestrator.Cli.Commands.Routes;
+namespace Orchestrator.Cli.Commands.Domains;
 
 /// <summary>API calls for routes and the gateway's settings.</summary>
 internal static class RouteClient

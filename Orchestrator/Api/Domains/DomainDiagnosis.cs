@@ -8,7 +8,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
-namespace Orchestrator.Api.Routes;
+namespace Orchestrator.Api.Domains;
 
 /// <summary>The reasons why the domains of services do not work.</summary>
 internal static class DomainDiagnosis

@@ -3,7 +3,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Rendering;
 
-namespace Orchestrator.Cli.Commands.Routes;
+namespace Orchestrator.Cli.Commands.Domains;
 
 internal static class RouteListCommand
 {

@@ -4,7 +4,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
-namespace Orchestrator.Api.Routes;
+namespace Orchestrator.Api.Domains;
 
 internal static class RouteMapper
 {

@@ -6,7 +6,7 @@ using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Cli.Commands.Stacks;
 
-namespace Orchestrator.Tests.Api.Routes;
+namespace Orchestrator.Tests.Api.Domains;
 
 internal sealed class RouteCommandTests : RouteFixture
 {

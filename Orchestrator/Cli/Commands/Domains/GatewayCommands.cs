@@ -1,7 +1,7 @@
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Model.Options;
 
-namespace Orchestrator.Cli.Commands.Routes;
+namespace Orchestrator.Cli.Commands.Domains;
 
 internal static class GatewayCommands
 {

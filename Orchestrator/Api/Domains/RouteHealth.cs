@@ -5,7 +5,7 @@ using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 
-namespace Orchestrator.Api.Routes;
+namespace Orchestrator.Api.Domains;
 
 /// <param name="Status">a constant of <see cref="RouteDto"/></param>
 /// <param name="IsServed">the route still works</param>

@@ -1,7 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model.Options;
 
-namespace Orchestrator.Cli.Commands.Routes;
+namespace Orchestrator.Cli.Commands.Domains;
 
 /// <summary>The URLs of services, in lists and at the end of a deployment.</summary>
 internal static class ServiceUrls

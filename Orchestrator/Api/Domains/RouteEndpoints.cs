@@ -9,7 +9,7 @@ using Orchestrator.Model.Options;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
-namespace Orchestrator.Api.Routes;
+namespace Orchestrator.Api.Domains;
 
 /// <summary>The list of routes, and the gateway's settings.</summary>
 internal sealed class RouteEndpoints(ApiContext context)

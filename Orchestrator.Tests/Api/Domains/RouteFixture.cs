@@ -4,7 +4,7 @@ using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Cli;
 
-namespace Orchestrator.Tests.Api.Routes;
+namespace Orchestrator.Tests.Api.Domains;
 
 /// <summary>The CLI against a real API, on a manager whose node can run the gateway.</summary>
 internal abstract class RouteFixture

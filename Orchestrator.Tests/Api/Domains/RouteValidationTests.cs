@@ -3,7 +3,7 @@ using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
-namespace Orchestrator.Tests.Api.Routes;
+namespace Orchestrator.Tests.Api.Domains;
 
 internal sealed class RouteValidationTests : RouteFixture
 {
@@ -139,9 +139,9 @@ internal sealed class RouteValidationTests : RouteFixture
         await CreateSecretAsync("users", Passwords);
         await SucceedAsync(Create("one", "--domain a.test --domain-basic-auth users"));
 
-        var invalid = await Host.PostAsync("/swarmnet/v1/secrets/users/versions", SecretBody("users", "guest:hunter2"));
+        var invalid = await Host.PostAsync("/secrets/users/versions", SecretBody("users", "guest:hunter2"));
         Assert.That(TestUsers.Expect(400, invalid).Message, Does.StartWith("service one uses this secret as its htpasswd file: line 1:"));
-        TestUsers.Expect(201, await Host.PostAsync("/swarmnet/v1/secrets/users/versions", SecretBody("users", "# team\n" + Passwords)));
+        TestUsers.Expect(201, await Host.PostAsync("/secrets/users/versions", SecretBody("users", "# team\n" + Passwords)));
         Assert.That(await RefusalAsync("secret rm users", ExitCode.Conflict), Does.Contain("in use by the following service: one"));
         await SucceedAsync(Update("one", "--label-rm swarmnet.domain.basic-auth"));
         await SucceedAsync("secret rm users");

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Model.Options;
 
-namespace Orchestrator.Api.Routes;
+namespace Orchestrator.Api.Domains;
 
 /// <returns>empty if the name has no address; null if it was not looked up, or the lookup failed</returns>
 public delegate Task<IPAddress[]?> HostResolver(string host, CancellationToken ct);
