@@ -20,6 +20,12 @@ internal sealed class NameServer : IAsyncDisposable
         _run = Task.Run(() => RunAsync(_stop.Token));
     }
 
+    /// <summary>Holds back each response until it completes.</summary>
+    public Func<Task> BeforeAnswer { get; set; } = () => Task.CompletedTask;
+
+    /// <param name="socket">already bound</param>
+    public static NameServer Start(Socket socket, string answer) => new(socket, IPAddress.Parse(answer));
+
     public static NameServer Start(NetworkSpace space, string address, string answer)
     {
         var socket = space.Udp();
@@ -41,6 +47,7 @@ internal sealed class NameServer : IAsyncDisposable
         while (true)
         {
             var asked = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(IPAddress.Any, 0), ct);
+            await BeforeAnswer();
             await _socket.SendToAsync(Answer(buffer.AsSpan(0, asked.ReceivedBytes)), SocketFlags.None, asked.RemoteEndPoint, ct);
         }
     }

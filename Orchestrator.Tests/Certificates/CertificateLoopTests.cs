@@ -1,0 +1,325 @@
+using System.Buffers.Text;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Orchestrator.Allocation.Domains;
+using Orchestrator.Certificates;
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Serialization;
+using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
+using static Orchestrator.Tests.Certificates.CertificatePlane;
+
+namespace Orchestrator.Tests.Certificates;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class CertificateLoopTests
+{
+    private const string Host = "shop.example.com";
+
+    private readonly FakeTimeProvider _clock = new();
+    private FakeAcme _ca = null!;
+    private CertificateRig _rig = null!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        _clock.Set(TimeProvider.System.GetUtcNow() - _clock.GetUtcNow());
+        _ca = new FakeAcme(_clock);
+        _rig = new CertificateRig(await ApiHost.StartManagerAsync(), _clock, _ => _ca);
+        await _rig.OutputAsync($"certificate settings --acme-directory {CertificatePlane.Directory} --acme-email a@example.com");
+        _rig.Lead();
+    }
+
+    [TearDown]
+    public async Task StopAsync()
+    {
+        await _rig.DisposeAsync();
+        _ca.Dispose();
+    }
+
+    [Test]
+    public async Task Many_hosts_share_one_account_and_a_limited_number_of_orders_run_at_once()
+    {
+        var release = new TaskCompletionSource();
+        _ca.After = (step, ct) => step == "new-order" ? release.Task.WaitAsync(ct) : Task.CompletedTask;
+        string[] hosts = [.. Enumerable.Range(0, AcmeJobs.MaxJobs + 4).Select(n => $"h{n}.example.com")];
+        await _rig.DeployAsync(Spec(string.Join(',', hosts)));
+        await Eventually.True("parallel orders", () => _ca.Count("new-order") >= AcmeJobs.MaxJobs);
+        await _rig.DeployAsync(Spec("app.test", name: "private"));
+        await _rig.IssuedAsync("app.test");
+        Assert.That(_ca.Count("new-order"), Is.EqualTo(AcmeJobs.MaxJobs));
+        release.SetResult();
+        foreach (var host in hosts)
+            await _rig.IssuedAsync(host);
+        Assert.That((_ca.Count("new-account"), _ca.Issued.Count), Is.EqualTo((1, hosts.Length)));
+    }
+
+    [TestCase("new-account")]
+    [TestCase("new-order")]
+    [TestCase("challenge")]
+    [TestCase("finalize")]
+    [TestCase("certificate")]
+    public async Task A_leader_change_after_any_step_yields_one_certificate(string last)
+    {
+        _ca.After = (step, ct) => step == last ? Task.Delay(Timeout.InfiniteTimeSpan, _clock, ct) : Task.CompletedTask;
+        await _rig.DeployAsync(Spec(Host));
+        await _rig.UntilAsync(Host, _ => _ca.Count(last) > 0);
+        await _rig.ResignAsync();
+        _ca.After = (_, _) => Task.CompletedTask;
+        _rig.Lead();
+        var issued = await _rig.IssuedAsync(Host);
+        Assert.That(_ca.Issued, Is.EqualTo([issued.Chain]));
+        using var pair = X509Certificate2.CreateFromPem(issued.Chain, issued.PrivateKey);
+        Assert.That(pair.MatchesHostname(Host));
+    }
+
+    [Test]
+    public async Task An_order_continues_after_an_outage_of_the_CA()
+    {
+        _ca.Intercept = (step, _) => step == "certificate" ? FakeAcme.Problem(503, "serverInternal") : null;
+        await _rig.DeployAsync(Spec(Host));
+        Assert.That((await _rig.FailedAsync(Host)).Error, Is.EqualTo("the CA responded with status 503: as the test wants (serverInternal)"));
+        _ca.Intercept = (_, _) => null;
+        await _rig.UntilAsync(Host, row => row is { Current: not null, Failure: null }, stepSeconds: 2);
+        Assert.That((_ca.Count("new-order"), _ca.Issued.Count), Is.EqualTo((1, 1)));
+    }
+
+    [Test]
+    public async Task An_order_continues_after_the_log_was_unavailable()
+    {
+        _ca.After = (step, _) =>
+        {
+            if (step == "certificate")
+                _rig.Host.Proposer.Failure = _ca.Count(step) == 1 ? new ProposalException(ProposalFailure.Overloaded, "busy") : null;
+            else if (step == "directory")
+                _rig.Host.Proposer.Failure = null;
+            return Task.CompletedTask;
+        };
+        await _rig.DeployAsync(Spec(Host));
+        await _rig.IssuedAsync(Host);
+        Assert.That((_ca.Count("certificate"), _ca.Issued.Count), Is.EqualTo((2, 1)));
+    }
+
+    [Test]
+    public async Task A_bad_nonce_is_retried_with_the_new_one_and_a_valid_authorization_is_skipped()
+    {
+        _ca.IsPreauthorized = true;
+        _ca.Intercept = (step, _) => step == "finalize" && _ca.Count(step) < 4 ? FakeAcme.Problem(400, "badNonce") : null;
+        await _rig.DeployAsync(Spec(Host));
+        await _rig.IssuedAsync(Host);
+        Assert.That((_ca.Count("nonce"), _ca.Count("challenge")), Is.EqualTo((1, 0)));
+    }
+
+    [Test]
+    public async Task Polling_obeys_Retry_After()
+    {
+        _ca.Intercept = (step, _) =>
+        {
+            if (step != "order" || _ca.Count(step) > 1)
+                return null;
+            var response = FakeAcme.Json(new { status = "processing" });
+            response.Headers.RetryAfter = new(TimeSpan.FromSeconds(7));
+            return response;
+        };
+        await _rig.DeployAsync(Spec(Host));
+        await _clock.UntilTimerAsync(TimeSpan.FromSeconds(7));
+        Assert.That(_ca.Count("order"), Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_rate_limit_sets_the_next_attempt_and_renew_does_not_shorten_it()
+    {
+        _ca.Intercept = (step, _) => step == "new-order" ? FakeAcme.Problem(429, "rateLimited", 3 * 86400) : null;
+        await _rig.DeployAsync(Spec(Host));
+        var failure = await _rig.FailedAsync(Host);
+        Assert.That(failure.RetryAt, Is.EqualTo(failure.At.AddDays(3)));
+        Assert.That((await _rig.RunAsync($"certificate renew {Host}")).Error, Does.Contain("rate limit lasts until"));
+        Assert.That(await _rig.OutputAsync("certificate ls"), Does.Match($"{Host} +acme +failing +in [23] days +the CA responded"));
+    }
+
+    [Test]
+    public async Task A_failing_self_check_delays_the_order_but_does_not_forbid_it()
+    {
+        (_rig.Hint, var start) = ("behind NAT", _clock.GetUtcNow());
+        await _rig.DeployAsync(Spec(Host));
+        var row = await _rig.UntilAsync(Host, one => one.Current is not null, stepSeconds: 0.5);
+        Assert.That(row.Attempts.Single(), Is.GreaterThanOrEqualTo(start + AcmeWork.SelfCheckPatience));
+    }
+
+    [Test]
+    public async Task A_corrected_DNS_record_ends_the_backoff()
+    {
+        (_rig.Hint, _ca.IsReachable) = ("wrong record", false);
+        await _rig.DeployAsync(Spec(Host));
+        var failure = await _rig.FailedAsync(Host, stepSeconds: 0.5);
+        Assert.That(failure.Error, Is.EqualTo("wrong record; the CA could not validate the domain: Timeout"));
+        await _rig.Host.ApplyAsync(Change.Update(
+            _rig.Host.State.Row(Host)! with { Failure = failure with { RetryAt = failure.At.AddDays(1) } }));
+        (_rig.Hint, _ca.IsReachable) = (null, true);
+        var row = await _rig.UntilAsync(Host, one => one.Current is not null, stepSeconds: 0.5);
+        Assert.That(row.Failure, Is.Null);
+    }
+
+    [Test]
+    public async Task Without_renewal_information_a_certificate_is_renewed_with_a_third_left()
+    {
+        await _rig.DeployAsync(Spec(Host));
+        var first = await _rig.IssuedAsync(Host);
+        Assert.That(first.RenewAt, Is.EqualTo(first.NotAfter.AddDays(-30)));
+        await JumpAsync(first.RenewAt!.Value.AddSeconds(-1));
+        await _rig.IssuedAsync(Host, first);
+        Assert.That(_ca.Requests.Where(request => request.Payload?["replaces"] is not null), Is.Empty);
+    }
+
+    [TestCase(false)]
+    [TestCase(true)]
+    public async Task The_CA_moves_the_renewal_and_may_refuse_the_replacement(bool isRefused)
+    {
+        _ca.Window = _clock.GetUtcNow().AddDays(50);
+        await _rig.DeployAsync(Spec(Host));
+        var first = (await _rig.UntilAsync(Host, row => row.Current is { HasRenewalWindow: true })).Current!;
+        Assert.That(first.RenewAt, Is.EqualTo(_ca.Window.Value.AddMinutes(30)));
+        var id = $"AQID.{Base64Url.EncodeToString(Convert.FromHexString(first.Serial))}";
+        Assert.That(_ca.LastRenewalId, Is.EqualTo(id).And.StartWith("AQID.AI"));
+
+        _ca.Window = _clock.GetUtcNow().AddDays(-1);
+        _ca.Intercept = (_, payload) => isRefused && payload?["replaces"] is not null ? FakeAcme.Problem(409, "alreadyReplaced") : null;
+        await JumpAsync(first.RenewalCheckAt!.Value);
+        var row = await _rig.UntilAsync(Host, one => one.Current is { HasRenewalWindow: true } current && current.Serial != first.Serial);
+        Assert.That(
+            _ca.Requests.Where(request => request.Step == "new-order").Select(request => (string?)request.Payload!["replaces"]),
+            Is.EqualTo(isRefused ? [null, id, null] : new[] { null, id }));
+        Assert.That(row.Current!.RenewAt, Is.EqualTo(row.Attempts[^1].AddHours(1)), "a window in the past causes no loop");
+    }
+
+    [Test]
+    public async Task A_lost_account_is_registered_again_and_a_new_email_is_sent()
+    {
+        await _rig.DeployAsync(Spec(Host));
+        var first = await _rig.IssuedAsync(Host);
+        await _rig.OutputAsync("certificate settings --acme-email b@example.com");
+        _ca.Intercept = (step, _) => step == "new-order" && _ca.Count("new-account") == 1 ? FakeAcme.Problem(400, "accountDoesNotExist") : null;
+        await _rig.OutputAsync($"certificate renew {Host}");
+        await _rig.FailedAsync(Host);
+        Assert.That(_ca.Requests.Single(request => request.Step == "account").Payload!.ToJsonString(), Does.Contain("mailto:b@example.com"));
+        await _rig.OutputAsync($"certificate renew {Host}");
+        await _rig.IssuedAsync(Host, first);
+    }
+
+    [TestCase("directory", "<html>", "does not lead to an ACME directory")]
+    [TestCase("directory", """{"newOrder":"x","newNonce":"http://ca.test/nonce"}""", "lacks a required https URL")]
+    [TestCase("directory", """{"newOrder":"x","meta":{"externalAccountRequired":true}}""", "--acme-eab-key-id")]
+    [TestCase("new-order", "{}", "no Location header")]
+    [TestCase("order", """{"status":7,"error":{"detail":"\ud800"}}""", "invalidated the order")]
+    [TestCase("authorization", """{"status":"pending","challenges":[1,{"type":"dns-01"}]}""", "no HTTP-01 challenge")]
+    [TestCase("certificate", "[]", "no usable certificate chain")]
+    [TestCase("certificate", null, "for another key or name")]
+    public async Task A_wrong_response_is_a_failure_with_a_reason(string step, string? body, string error)
+    {
+        _ca.Intercept = (one, _) => one == step ? FakeAcme.Json(body ?? TestAuthority.Leaf(TestAuthority.NewKey(), Host)) : null;
+        await _rig.DeployAsync(Spec(Host));
+        Assert.That((await _rig.FailedAsync(Host)).Error, Does.Contain(error));
+    }
+
+    [TestCase("app.test", "app.test")]
+    [TestCase("*.app.test", "a.app.test")]
+    [TestCase("a-name-of-more-than-sixty-four-characters.does-not-fit-a-common-name.test", null)]
+    public async Task The_internal_CA_signs_and_renews_private_names(string host, string? requested)
+    {
+        Assert.That((await _rig.RunAsync("certificate ca")).Error, Does.Contain("no internal CA yet"));
+        await _rig.DeployAsync(Spec(host));
+        var first = await _rig.IssuedAsync(host);
+        using var root = X509Certificate2.CreateFromPem(await _rig.OutputAsync("certificate ca"));
+        await JumpAsync(first.RenewAt!.Value);
+        var second = await _rig.IssuedAsync(host, first);
+        using var leaf = X509Certificate2.CreateFromPem(second.Chain, second.PrivateKey);
+        using var chain = new X509Chain();
+        chain.ChainPolicy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { root }, RevocationMode = X509RevocationMode.NoCheck,
+            VerificationTime = _clock.GetUtcNow().UtcDateTime, DisableCertificateDownloads = true,
+        };
+        Assert.That(chain.Build(leaf) && leaf.MatchesHostname(requested ?? host));
+        Assert.That(_ca.Requests, Is.Empty);
+        Assert.That(ServedCertificates.Thumbprint(_rig.Host.State), Is.Empty);
+    }
+
+    [Test]
+    public async Task Keys_are_in_the_state_image_but_in_no_response_or_event()
+    {
+        const string eab = "c2VjcmV0LWhtYWMta2V5";
+        await _rig.OutputAsync("certificate settings --acme-eab-key-id kid --acme-eab-key-file -", $"{eab}\r\n");
+        await _rig.DeployAsync(Spec($"{Host},app.test"));
+        var issued = await _rig.IssuedAsync(Host);
+        await _rig.IssuedAsync("app.test");
+        _ca.IsReachable = false;
+        await _rig.OutputAsync($"certificate renew {Host.ToUpperInvariant()}");
+        await _rig.FailedAsync(Host);
+        _ca.IsReachable = true;
+        await _rig.OutputAsync($"certificate renew {Host}");
+        await _rig.IssuedAsync(Host, issued);
+
+        var shown = new StringBuilder();
+        foreach (var line in $"ls --format json|inspect {Host} app.test|inspect --pretty {Host}|ca|settings|settings -f json".Split('|'))
+            shown.Append(await _rig.OutputAsync($"certificate {line}"));
+        var events = new List<string>();
+        for (var next = _rig.Host.State.Events.FirstBehind(EventPlace.Beginning); next is not null; next = _rig.Host.State.Events.FirstBehind(next.Place))
+        {
+            shown.AppendJoin(' ', next.Attributes.Values);
+            if (next.Subject == Host)
+                events.Add($"{next.Type}.{next.Action}");
+        }
+        Assert.That(string.Join(' ', events), Is.EqualTo("certificate.issue certificate.fail certificate.renew"));
+        Assert.That(shown.ToString(), Does.Contain("Test Intermediate").And.Not.Contain("PRIVATE").And.Not.Contain(eab));
+        var image = Encoding.Latin1.GetString(RecordSerializer.Serialize(StateImage.Of(_rig.Host.State)));
+        Assert.That(image.AsSpan().Count("BEGIN PRIVATE KEY"), Is.EqualTo(4), "two hosts, the account and the internal CA");
+    }
+
+    [Test]
+    public async Task A_deployer_sees_only_the_certificates_of_the_own_namespace()
+    {
+        await _rig.Host.CreateNamespaceAsync("blue");
+        var user = await _rig.Host.CreateUserAsync("dev", "deployer:blue");
+        await _rig.DeployAsync(Spec("app.test"));
+        await _rig.DeployAsync(Spec("blue.test", space: "blue", name: "blue"));
+        await _rig.IssuedAsync("app.test");
+        await _rig.IssuedAsync("blue.test");
+        Assert.That((await user.GetAsync("/swarmnet/v1/certificates")).Body, Does.Contain("blue.test").And.Not.Contain("app.test"));
+        TestUsers.Expect(404, await user.GetAsync("/swarmnet/v1/certificates/app.test"));
+        TestUsers.Expect(404, await user.PostAsync("/swarmnet/v1/certificates/app.test/renew", ""));
+        TestUsers.Expect(204, await user.PostAsync("/swarmnet/v1/certificates/blue.test/renew", ""));
+        TestUsers.Expect(403, await user.PostAsync("/swarmnet/v1/acme", "{}"));
+    }
+
+    [TestCase("--acme-directory http://ca.test/dir", "", "use an https URL")]
+    [TestCase("--acme-email nobody", "", "invalid ACME email")]
+    [TestCase("--acme-root -", "text", "neither a PEM certificate")]
+    [TestCase("--acme-eab-key-id kid", "", "both a key ID and a key")]
+    [TestCase("--acme-eab-key-id kid --acme-eab-key-file -", "not*base64", "invalid EAB key")]
+    public async Task A_wrong_setting_changes_nothing(string flags, string input, string error)
+    {
+        var before = CertificateSources.SettingsOf(_rig.Host.State);
+        Assert.That((await _rig.RunAsync($"certificate settings {flags}", input)).Error, Does.Contain(error));
+        Assert.That(CertificateSources.SettingsOf(_rig.Host.State), Is.SameAs(before));
+    }
+
+    [Test]
+    public async Task Another_directory_does_not_inherit_the_root_or_the_binding()
+    {
+        await _rig.OutputAsync("certificate settings --acme-root -", TestAuthority.Root);
+        await _rig.OutputAsync("certificate settings --acme-eab-key-id kid --acme-eab-key-file -", "YWJj");
+        await _rig.OutputAsync("certificate settings --acme-directory staging");
+        var settings = CertificateSources.SettingsOf(_rig.Host.State);
+        Assert.That(settings, Is.EqualTo(
+            new AcmeSettings { Meta = settings.Meta, DirectoryUrl = AcmeSettings.LetsEncryptStaging, Email = "a@example.com" }));
+    }
+
+    /// <summary>Without a leader, so that no timeout of a running request fires.</summary>
+    private async Task JumpAsync(DateTimeOffset time)
+    {
+        await _rig.ResignAsync();
+        _clock.Advance(time - _clock.GetUtcNow());
+        _rig.Lead();
+    }
+}

@@ -1,0 +1,214 @@
+using Orchestrator.Allocation.Domains;
+using Orchestrator.Api.Doctor;
+using Orchestrator.Certificates;
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
+using static Orchestrator.Tests.Certificates.CertificatePlane;
+
+namespace Orchestrator.Tests.Certificates;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+public sealed class CertificatePlanTests
+{
+    private const string Host = Public;
+
+    private readonly ControlPlane _plane = Create();
+
+    private DomainCertificate Row => _plane.State.Row(Host)!;
+
+    private CertificateState State => CertificateStatuses.Of(_plane.State, Host, _plane.Now).State;
+
+    [Test]
+    public void A_cluster_without_domains_has_nothing_to_do()
+    {
+        _plane.AddService("web", 1);
+        var index = _plane.State.Index;
+        Assert.That((_plane.Plan().DueAt, _plane.State.Index), Is.EqualTo(((DateTimeOffset?)null, index)));
+    }
+
+    [Test]
+    public void A_certificate_is_ordered_once_and_renewed_when_due()
+    {
+        _plane.Deploy(Spec($"{Host},{Host}/api"));
+        _plane.Deploy(Spec($"{Host}/other", name: "other"));
+        Assert.That(State, Is.EqualTo(CertificateState.Pending));
+        _plane.Issue(_plane.Plan().Orders.Single());
+        Assert.That((State, _plane.Plan().DueAt), Is.EqualTo((CertificateState.Valid, _plane.Now.AddDays(60))));
+        Assert.That(_plane.Plan().Orders, Is.Empty);
+        _plane.Advance(TimeSpan.FromDays(60));
+        Assert.That(_plane.Plan().Orders.Single().Host, Is.EqualTo(Host));
+    }
+
+    [Test]
+    public void Failures_back_off_from_a_minute_to_a_day()
+    {
+        _plane.Deploy(Spec(Host));
+        var minutes = new List<double>();
+        for (var attempt = 0; attempt < 8; attempt++)
+        {
+            _plane.Fail(_plane.Plan().Orders.Single());
+            Assert.That(_plane.Plan().Orders, Is.Empty);
+            var wait = _plane.Plan().DueAt!.Value - _plane.Now;
+            minutes.Add(wait.TotalMinutes);
+            _plane.Advance(wait);
+        }
+        Assert.That(string.Join(' ', minutes), Is.EqualTo("1 4 15 60 240 720 1440 1440"));
+    }
+
+    [Test]
+    public void A_backoff_survives_the_service_but_not_new_settings()
+    {
+        var service = _plane.Deploy(Spec(Host));
+        _plane.Fail(_plane.Plan().Orders.Single());
+        _plane.Undeploy(service);
+        _plane.Plan();
+        _plane.Deploy(Spec(Host));
+        Assert.That(_plane.Plan().Orders, Is.Empty);
+        _plane.UseDirectory(CertificatePlane.Directory);
+        Assert.That(_plane.Plan().Orders.Count(), Is.EqualTo(1));
+    }
+
+    [Test]
+    public void A_failing_renewal_keeps_the_certificate_and_is_reported()
+    {
+        var (service, chain) = Issued();
+        Assert.That(CertificateDiagnosis.Of(_plane.State, _plane.Now), Is.Empty);
+        _plane.Advance(TimeSpan.FromDays(60));
+        _plane.Fail(_plane.Plan().Orders.Single());
+        Assert.That((_plane.Served(service), State), Is.EqualTo((chain, CertificateState.Failing)));
+        var finding = CertificateDiagnosis.Of(_plane.State, _plane.Now).Single();
+        Assert.That((finding.Severity, finding.What), Is.EqualTo(
+            (Severity.Warn, $"the certificate for {Host} expires at 2030-04-01T00:00:00Z: refused")));
+        _plane.Advance(TimeSpan.FromDays(30));
+        Assert.That(State, Is.EqualTo(CertificateState.Expired));
+        Assert.That(CertificateDiagnosis.Of(_plane.State, _plane.Now).Single().Severity, Is.EqualTo(Severity.Error));
+    }
+
+    [Test]
+    public void A_certificate_outlives_its_service_until_a_week_after_its_expiry()
+    {
+        var (service, chain) = Issued();
+        _plane.Undeploy(service);
+        Assert.That((_plane.Plan().DueAt, State), Is.EqualTo((_plane.Now.AddDays(97), CertificateState.Unused)));
+        _plane.Deploy(Spec(Host));
+        Assert.That((_plane.Plan().Orders.Count(), _plane.Served(service)), Is.EqualTo((0, chain)));
+        _plane.Undeploy(service);
+        _plane.Advance(TimeSpan.FromDays(97));
+        _plane.Plan();
+        Assert.That(Row, Is.Null);
+    }
+
+    [Test]
+    public void The_previous_source_is_served_until_the_next_has_a_certificate()
+    {
+        _plane.PutSecret("tls", TestAuthority.Bundle(Host));
+        var service = _plane.Deploy(Spec(Host, secrets: "tls"));
+        _plane.Plan();
+        var own = _plane.Served(service);
+        _plane.Deploy(Spec(Host));
+        var order = _plane.Plan().Orders.Single();
+        Assert.That(_plane.Served(service), Is.Not.Null.And.EqualTo(own));
+        _plane.Issue(order);
+        var ordered = _plane.Served(service);
+        _plane.Deploy(Spec(Host, "internal"));
+        _plane.Issue(_plane.Plan().Signatures.Single());
+        _plane.Deploy(Spec(Host));
+        Assert.That((_plane.Plan().Orders.Count(), _plane.Served(service)), Is.EqualTo((0, ordered)));
+    }
+
+    [Test]
+    public void A_certificate_from_a_secret_never_passes_to_another_namespace()
+    {
+        _plane.PutSecret("tls", TestAuthority.Bundle(Host), "blue");
+        var blue = _plane.Deploy(Spec(Host, secrets: "tls", space: "blue"));
+        _plane.Plan();
+        Assert.That(CertificateStatuses.Of(_plane.State.In(""), Host, _plane.Now).Issuer, Is.Empty);
+        _plane.Undeploy(blue);
+        var next = _plane.Deploy(Spec(Host));
+        Assert.That(_plane.Served(next), Is.Null);
+        _plane.Plan();
+        Assert.That((Row.Current, Row.Namespace), Is.EqualTo(((IssuedCertificate?)null, "")));
+    }
+
+    [Test]
+    public void Staging_certificates_are_replaced_but_replace_no_others()
+    {
+        _plane.UseDirectory(AcmeSettings.LetsEncryptStaging);
+        Issued();
+        _plane.UseDirectory(AcmeSettings.LetsEncrypt);
+        _plane.Issue(_plane.Plan().Orders.Single());
+        _plane.UseDirectory(AcmeSettings.LetsEncryptStaging);
+        Assert.That(_plane.Plan().Orders, Is.Empty);
+    }
+
+    [Test]
+    public void A_namespace_at_its_limit_waits_while_renewals_and_other_namespaces_continue()
+    {
+        Issued();
+        _plane.Advance(TimeSpan.FromDays(60) - TimeSpan.FromHours(1));
+        var many = _plane.Deploy(Spec(string.Join(',', Enumerable.Range(0, CertificatePlan.MaxAttempts).Select(n => $"h{n}.{Host}")), name: "many"));
+        foreach (var row in _plane.Plan().Orders)
+            _plane.Fail(row);
+        _plane.Undeploy(many);
+        _plane.Advance(TimeSpan.FromHours(1));
+        _plane.Deploy(Spec($"late.{Host}", name: "late"));
+        _plane.Deploy(Spec($"blue.{Host}", space: "blue"));
+        Assert.That(_plane.Plan().Orders.Select(row => row.Host), Is.EqualTo([Host, $"blue.{Host}"]));
+        Assert.That(_plane.State.Row($"late.{Host}")!.Failure!.Error, Does.Contain("limit of 100 orders"));
+        _plane.Advance(TimeSpan.FromHours(2));
+        Assert.That(_plane.Plan().Orders.Count(), Is.EqualTo(3));
+    }
+
+    [Test]
+    public void A_namespace_keeps_a_limited_number_of_unused_certificates()
+    {
+        foreach (var suffix in "ab")
+        {
+            _plane.Deploy(Spec(string.Join(',', Enumerable.Range(0, 500).Select(n => $"{suffix}{n}.test"))));
+            foreach (var row in _plane.Plan().Signatures)
+                _plane.Issue(row);
+        }
+        _plane.Undeploy(_plane.State.ServiceNamed("web")!);
+        _plane.Plan();
+        Assert.That(_plane.State.All(StoredKinds.Certificates), Has.Count.EqualTo(CertificatePlan.MaxUnused));
+    }
+
+    [Test]
+    public void Random_histories_settle_and_never_send_a_reserved_name_to_the_default_CA([Range(1, 10)] int seed)
+    {
+        var random = new Random(seed);
+        string[] hosts = [Host, $"*.{Host}", "app.test", "example.com", "app"], modes = ["auto", "acme", "internal", "off"];
+        string[] directories = [AcmeSettings.LetsEncrypt, AcmeSettings.LetsEncryptStaging, CertificatePlane.Directory];
+        _plane.PutSecret("tls", TestAuthority.Bundle(hosts), "blue");
+        T Any<T>(params T[] values) => values[random.Next(values.Length)];
+        for (var step = 0; step < 200; step++)
+        {
+            Any<Action>(
+                () => _plane.Deploy(Spec(Any(hosts), Any(modes), Any("", "tls"), Any("", "blue"), Any("a", "b"))),
+                () => _plane.Deploy(Spec(Any(hosts), "auto", Any("", "tls"), Any("", "blue"), Any("a", "b"))),
+                () => _plane.UseDirectory(Any(directories)),
+                () => _plane.Advance(TimeSpan.FromHours(Any(0.1, 5, 1000))))();
+            var plan = _plane.Plan();
+            Assert.That(plan.DueAt ?? DateTimeOffset.MaxValue, Is.GreaterThan(_plane.Now));
+            var isDefault = CertificateSources.SettingsOf(_plane.State).DirectoryUrl != CertificatePlane.Directory;
+            foreach (var row in plan.Orders.Concat(plan.RenewalChecks))
+                Assert.That(DomainName.IsWildcard(row.Host) || (isDefault && row.Host != Host), Is.False, row.Host);
+            foreach (var service in _plane.State.In("").Services.Values)
+                Assert.That(_plane.Served(service) ?? "", Does.Not.Contain("BEGIN"), "only blue has a real certificate");
+            foreach (var row in plan.Orders.Concat(plan.Signatures))
+                if (row.Source == CertificateSource.Acme && random.Next(3) == 0)
+                    _plane.Fail(row);
+                else
+                    _plane.Issue(row);
+        }
+    }
+
+    private (Service Service, string? Chain) Issued()
+    {
+        var service = _plane.Deploy(Spec(Host));
+        _plane.Issue(_plane.Plan().Orders.Single());
+        return (service, _plane.Served(service));
+    }
+}
