@@ -30,6 +30,7 @@ internal static class CertificatePlane
     public static ControlPlane Create(bool hasOwnCa = false)
     {
         var plane = new ControlPlane();
+        plane.AddCluster();
         plane.Apply(Change.Create(new ClusterNamespace { Name = "blue" }));
         if (hasOwnCa)
             plane.UseDirectory(Directory);

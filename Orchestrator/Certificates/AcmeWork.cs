@@ -28,8 +28,7 @@ internal sealed class AcmeWork(
     /// <returns>the error, or null</returns>
     public async Task<string?> OrderAsync(DomainCertificate row, CancellationToken ct)
     {
-        if (row.Current?.Origin != settings.DirectoryUrl)
-            await WaitForGatewayAsync(row.Host, ct);
+        await WaitForGatewayAsync(row.Host, ct);
         using var limit = new CancellationTokenSource(AttemptTimeout, context.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         AcmeException error;

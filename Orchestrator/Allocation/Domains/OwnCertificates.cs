@@ -78,7 +78,7 @@ internal static class OwnCertificates
 
     private static OwnCertificate Find(NamedBundle[] files, string host)
     {
-        var candidates = files.SelectMany(file => LeavesOf(file, host).Select(leaf => (File: file, Leaf: leaf)))
+        var candidates = files.SelectMany(file => LeavesOf(file, host).Select(leaf => (Secret: file, Leaf: leaf)))
             .OrderByDescending(candidate => candidate.Leaf.NotAfter).ToArray();
         foreach (var (file, leaf) in candidates)
         {
@@ -90,7 +90,7 @@ internal static class OwnCertificates
                 : new(issued with { Origin = file.Name }, null);
         }
         return new(null, candidates is [var first, ..]
-            ? KeyProblem(files, first.File)
+            ? KeyProblem(files, first.Secret)
             : files.Select(ReadProblem).FirstOrDefault(problem => problem is not null)
                 ?? CertificateSources.WildcardProblem(host));
     }
