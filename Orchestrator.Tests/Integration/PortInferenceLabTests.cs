@@ -13,9 +13,9 @@ internal sealed class PortInferenceLabTests
             "--update-order", "start-first", "--stop-grace-period", "1s", "--domain", "web.test", "--domain-tls", "off", "busybox:local",
             "sh", "-c", "httpd -p 127.0.0.1:9000; echo $PORT >/tmp/port; exec httpd -f -h /tmp -p ${PORT:-8080}");
         created.Succeeded();
-        Assert.That(await RouteAsync(), Is.EqualTo("8080 1 ready\n"));
+        Assert.That(await RouteAsync(), Is.EqualTo("8080 1 ready"));
         (await cluster.RunAsync("service", "update", "--env-add", "PORT=8081", "web")).Succeeded();
-        Assert.That(await RouteAsync(), Is.EqualTo("8081 1 ready\n"));
+        Assert.That(await RouteAsync(), Is.EqualTo("8081 1 ready"));
         await Eventually.Get("the new task through the gateway",
             () => cluster.Lab.ClientAsync("curl", "-sSm5", "-H", "Host: web.test", $"http://{cluster.Lab.Address(1)}/port"),
             response => response.Output == "8081\n");

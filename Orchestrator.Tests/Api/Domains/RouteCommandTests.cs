@@ -44,6 +44,15 @@ internal sealed class RouteCommandTests : RouteFixture
         Assert.That((await SucceedAsync("route ls --format {{.URL}} blog")).Out, Is.EqualTo("https://blog.test\n"));
     }
 
+    [Test]
+    public async Task An_update_ends_with_the_reason_why_a_URL_does_not_work()
+    {
+        await SucceedAsync(Create("shop", "--domain shop.test --domain-tls off"));
+        await AddTaskAsync("shop", 1, null);
+        Assert.That((await SucceedAsync("service update --domain-add shop.test/api=81 shop")).Error,
+            Does.Contain("URL: http://shop.test (port unknown: ").And.EndWith("URL: http://shop.test/api\n"));
+    }
+
     [TestCase(0, new int[0], "port unknown", "let the program listen on 0.0.0.0")]
     [TestCase(0, new[] { 8080, 9090 }, "port ambiguous", "the tasks listen on ports 8080, 9090")]
     [TestCase(80, new[] { 8080 }, "wrong port", "the image exposes port 80, but the tasks listen on 8080")]

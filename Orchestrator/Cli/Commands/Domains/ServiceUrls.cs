@@ -9,6 +9,11 @@ internal static class ServiceUrls
     private const int MaxInColumn = 3;
     private const int MaxLines = 20;
 
+    /// <summary>Nodes need about 2 s to report the port of a running task that has just got a domain.</summary>
+    private const int MaxPolls = 5;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
     public static string[] Of(ServiceSpecDto spec) =>
     [
         .. GatewayOptions.Domains.Read(spec.Labels)
@@ -30,7 +35,7 @@ internal static class ServiceUrls
         string[] urls = [.. specs.SelectMany(Of)];
         if (urls.Length == 0 || run.IsOn("--quiet"))
             return;
-        var routes = (run.IsOn("--detach") ? [] : await TryListAsync(run, service, ct)).ToLookup(route => route.Url);
+        var routes = (run.IsOn("--detach") ? [] : await StatusAsync(run, urls, service, ct)).ToLookup(one => one.Url);
         foreach (var url in urls.Take(MaxLines))
             run.Error.WriteLine(routes[url].FirstOrDefault() is { Message: { } message } route
                 ? run.Hints.Apply($"URL: {url} ({route.Status}: {message})")
@@ -39,13 +44,20 @@ internal static class ServiceUrls
             run.Error.WriteLine(run.Hints.Apply($"and {urls.Length - MaxLines} more: see swarmnet route ls"));
     }
 
-    /// <summary>The deployment has succeeded, even if the caller may not read routes.</summary>
-    private static async Task<IReadOnlyList<RouteDto>> TryListAsync(
-        Invocation run, string? service, CancellationToken ct)
+    /// <returns>nothing after an error: the deployment has succeeded, even if the caller may not read routes</returns>
+    private static async Task<IReadOnlyList<RouteDto>> StatusAsync(
+        Invocation run, string[] urls, string? service, CancellationToken ct)
     {
         try
         {
-            return await run.Api.ListRoutesAsync(service, ct);
+            for (var polls = 1; ; polls++)
+            {
+                var routes = await run.Api.ListRoutesAsync(service, ct);
+                if (polls == MaxPolls
+                    || !routes.Any(route => route.Status == RouteDto.PortUnknown && urls.Contains(route.Url)))
+                    return routes;
+                await Task.Delay(PollInterval, run.Context.Clock, ct);
+            }
         }
         catch (CliException)
         {
