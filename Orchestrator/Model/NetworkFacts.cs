@@ -9,6 +9,9 @@ public sealed record NetworkFacts
     /// <summary>Somebody has just removed the host's rules for published ports.</summary>
     public bool LacksRules { get; init; }
 
+    /// <summary>Why the bandwidth limits of its tasks are not in force; empty if they are.</summary>
+    public string BandwidthError { get; init; } = "";
+
     /// <summary>UDP port of the traffic between nodes.</summary>
     public int DataPort { get; init; } = Defaults.DataPort;
 

@@ -23,6 +23,7 @@ internal static class ConnectivityDiagnosis
         Finding[] found =
         [
             .. facts.LacksRules ? [OfRules()] : (Finding[])[],
+            .. facts.BandwidthError.Length > 0 ? [OfBandwidth(facts.BandwidthError)] : (Finding[])[],
             .. Some(facts.Ways.Where(way => way.Longest == 0), way => OfSilence(way, facts.DataPort)),
             .. Some(
                 facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu), way => OfLength(way, facts)),
@@ -34,6 +35,11 @@ internal static class ConnectivityDiagnosis
             var count => $"the tasks of {count} other nodes are reachable",
         })];
     }
+
+    private static Finding OfBandwidth(string error) => new(Severity.Error, Check,
+        $"bandwidth limits cannot be applied: {error}",
+        "running tasks on this host may exceed their limits, and new tasks with a limit do not start here",
+        "fix the reported problem on this host, or remove the limits");
 
     private static Finding OfRules() => new(Severity.Warn, Check,
         "rules for published ports were just removed from this host's firewall",

@@ -1,3 +1,4 @@
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
@@ -13,7 +14,8 @@ internal static class LabelDiagnosis
 
     public static IEnumerable<Finding> Of(StateSnapshot state) =>
         (state.Cluster is { } cluster ? LabelWarnings.Of(cluster.Spec) : [])
-            .Concat(state.Services.Values.SelectMany(service => LabelWarnings.Of(service.Spec)))
+            .Concat(state.Services.Values.SelectMany(service => LabelWarnings.Of(service.Spec)
+                .Concat(NetworkPolicyChecks.UnknownCallers(state, service.Spec))))
             .Take(MaxFindings)
             .Select(warning => new Finding(
                 Severity.Warn, "labels", warning, "the setting is not applied", "correct or remove the label"));

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Networks;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -17,6 +18,13 @@ internal static class ServiceNetworks
 
     /// <exception cref="ApiException">there is no such network, or they do not go together</exception>
     public static ServiceSpec Resolve(StateSnapshot state, ServiceSpec spec)
+    {
+        spec = WithIds(state, spec);
+        NetworkPolicyChecks.RequireEnforceable(state, spec);
+        return spec;
+    }
+
+    private static ServiceSpec WithIds(StateSnapshot state, ServiceSpec spec)
     {
         if (spec.Template.Networks.IsEmpty)
             return spec;

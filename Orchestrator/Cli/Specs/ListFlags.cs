@@ -14,6 +14,7 @@ internal static class ListFlags
     public static IReadOnlyList<ListFlag> All(Func<string, string> resolveEnvironment) =>
     [
         .. Maps(), .. Texts(), Environment(resolveEnvironment), .. Records(), Devices(), .. OptionListFlags.All(),
+        AllowFromFlag.Create(),
         new SecurityFlag
         {
             Section = FlagSection.Container, Value = "option", Removed = "a security option by its name",

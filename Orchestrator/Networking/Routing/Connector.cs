@@ -4,6 +4,7 @@ using System.Text.Json;
 using Orchestrator.Model;
 using Orchestrator.Networking.Dns;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Policies;
 
 namespace Orchestrator.Networking.Routing;
 
@@ -144,6 +145,8 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
             try
             {
                 await programs.RunAsync(router, Ip, pair.Links(exists), ct);
+                await ShapingDevices.Of(pair.Attachment.Others.Add(pair.Attachment.Address))
+                    .AttachAsync(programs, router, pair.Outer, ct);
                 await programs.RunAsync(router, Nft, pair.Elements(), ct);
                 await configure(ct);
                 return null;
