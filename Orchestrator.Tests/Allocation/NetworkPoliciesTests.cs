@@ -121,7 +121,7 @@ public sealed class NetworkPoliciesTests
             Namespace = name.Split('/') is [var space, _] ? space : "",
             Labels = StringMap.Empty.AddRange(
                 labels.Select(label => label.Split('=')).Select(pair => KeyValuePair.Create(pair[0], pair[1]))),
-            Template = spec.Template with { Networks = [new NetworkAttachment { Network = "net-back" }] },
+            Template = spec.Template with { Networks = name.Contains('/') ? [] : [new NetworkAttachment { Network = "net-back" }] },
         });
         return _plane.State.Service(id)!;
     }

@@ -53,6 +53,7 @@ public sealed class NetworkPolicyCommandTests
     }
 
     [TestCase("--allow-from web", "requires an overlay network")]
+    [TestCase("--allow-from web -l com.docker.stack.namespace=shop", "requires an overlay network")]
     [TestCase("--bandwidth-in 1mbit", "requires an overlay network")]
     [TestCase("--bandwidth-out 1mbit --network host", "cannot be enforced on the network host")]
     [TestCase("--allow-from web --network bridge", "cannot be enforced on the network bridge")]

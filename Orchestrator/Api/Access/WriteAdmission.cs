@@ -1,6 +1,7 @@
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Quotas;
 using Orchestrator.Api.Services;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -21,6 +22,7 @@ internal static class WriteAdmission
         manager.Audit?.Describe(state, changes);
         changes = ServicePrivileges.Admit(manager, state, changes);
         ImagePolicy.Admit(state, changes);
+        NetworkPolicyChecks.Admit(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }
 

@@ -17,7 +17,7 @@ internal static class NetworkPolicyChecks
     /// <exception cref="ApiException">some traffic of the tasks would bypass the router</exception>
     public static void RequireEnforceable(StateSnapshot state, ServiceSpec spec)
     {
-        if (OptionRules.Active(spec).FirstOrDefault(NetworkPolicyOptions.All.Contains) is not { } option)
+        if (FirstOption(spec) is not { } option)
             return;
         if (ServiceOptions.NetworkFrom.Of(spec) is [var owner])
             throw ApiException.Bad(
@@ -27,8 +27,18 @@ internal static class NetworkPolicyChecks
             is { } other)
             throw ApiException.Bad($"label {option.Label}: cannot be enforced on the network "
                 + $"{state.Network(new(other.Network))?.Spec.Name ?? other.Network}: use only overlay networks");
-        if (carried.IsEmpty)
-            throw ApiException.Bad($"label {option.Label}: requires an overlay network: attach the service to one");
+
+        // The preview of a stack omits the networks that are yet to be created. Admit checks the actual write.
+        if (!spec.Labels.ContainsKey(StackLabels.Namespace))
+            RequireNetwork(state, spec);
+    }
+
+    /// <exception cref="ApiException">a new revision has a policy but no network</exception>
+    public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        foreach (var change in changes)
+            if (change is { BasedOn: 0, Value: ServiceRevision revision })
+                RequireNetwork(state, revision.Spec);
     }
 
     /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
@@ -56,6 +66,15 @@ internal static class NetworkPolicyChecks
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
             .Where(name => IsLocal(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
             .Select(name => Unknown(spec, name, HintFor(state, spec, name)));
+
+    private static ServiceOption? FirstOption(ServiceSpec spec) =>
+        OptionRules.Active(spec).FirstOrDefault(NetworkPolicyOptions.All.Contains);
+
+    private static void RequireNetwork(StateSnapshot state, ServiceSpec spec)
+    {
+        if (FirstOption(spec) is { } option && state.NetworksOf(spec).IsEmpty)
+            throw ApiException.Bad($"label {option.Label}: requires an overlay network: attach the service to one");
+    }
 
     private static string? WarningOf(StateSnapshot state, ServiceSpec spec, CallerName name)
     {
