@@ -99,7 +99,7 @@ internal static class NetworkPolicyChecks
     private static string? HintFor(StateSnapshot state, ServiceSpec spec, CallerName name)
     {
         var prefix = spec.Labels.TryGetValue(StackLabels.Namespace, out var stack) ? $"{stack}_" : "";
-        return Suggestions.Nearest(name.Service, state.Unscoped.In(spec.Namespace).Services.Values
+        return Suggestions.Nearest(name.Service, state.In(spec.Namespace).Services.Values
             .Select(service => service.Spec.Name).Where(other => other != spec.Name)
             .Select(other => other.StartsWith(prefix, StringComparison.Ordinal) ? other[prefix.Length..] : other))
             is [var nearest, ..] ? $". Did you mean {nearest}?" : null;
