@@ -43,6 +43,20 @@ public sealed class PolicyEnforcerTests
                 "through another address of the host, a task is an external client");
         }
         Assert.That(await RouterLab.AskAsync(db.Space, vip.Address, 80), Does.StartWith("db.11 sees"), "hairpin");
+        var attached = await lab.StartAsync(1, service: "", "one");
+        Assert.That(await RouterLab.AskAsync(attached.Space, db.Address, 80), Is.EqualTo(Refused), "an attached container");
+
+        var early = await lab.StartAsync(2, "web", "one");
+        var listed = early.Row;
+        early.Row = listed with { Addresses = [] };
+        await lab.TellAsync(lab.Hosts[0]);
+        using var socket = early.Space.Tcp();
+        using var patience = new CancellationTokenSource(Eventually.Patience);
+        var connecting = socket.ConnectAsync(IPAddress.Parse(db.Address), 80, patience.Token).AsTask();
+        early.Row = listed;
+        await lab.TellAsync(lab.Hosts[0]);
+        await connecting;
+        Assert.That(await RouterLab.SayAsync(socket), Does.StartWith("db.11 sees"), "a caller that its callee's node learns of late");
     }
 
     [Test]
