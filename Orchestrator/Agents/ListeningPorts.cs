@@ -36,6 +36,9 @@ internal static class ListeningPorts
         return oneIsEnough ? ports.Any(listening.Contains) : ports.All(listening.Contains);
     }
 
+    /// <returns>nothing if the process is gone, or if this daemon may not look</returns>
+    public static IEnumerable<uint> Of(int pid) => In(TableOf(pid) ?? []);
+
     /// <summary>Others have connections to what listens there.</summary>
     /// <param name="onlyUnserved">
     /// count those alone that the program has not taken yet, or whose bytes are still on the way to it or from it

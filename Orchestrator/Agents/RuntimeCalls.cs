@@ -37,6 +37,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 : null;
         if (call is Step.Probe probe)
             return ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null;
+        if (call is ScanPorts scan)
+            return scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] };
         if (call is Step.Drain drain)
             return (!drain.OnlyProxied && ListeningPorts.AreInUse(drain.Container.Pid, drain.OnlyUnserved))
                 || (drain.WaitsForProxies && ListeningPorts.HaveProxiedRequests(drain.Container.Pid))

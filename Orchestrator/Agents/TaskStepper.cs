@@ -177,7 +177,7 @@ public static class TaskStepper
         if (task.Unhealthy || task.Lifeless.Length > 0 || running.Health == ContainerHealth.Unhealthy)
             return LeaveRotation(task, now) ?? Stop(task) with { Unhealthy = true };
         if (running is { Pid: 0, StartedAt: null }
-            && (task.Status.State < TaskState.Running
+            && (task.Status.State < TaskState.Running || PortDetector.IsActive(task)
                 || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel)))
             return Look(task); // known from a list, which does not tell whether it listens, or whom to ask
         var question = QuestionTo(task, seen, now);
@@ -208,10 +208,11 @@ public static class TaskStepper
             // Others send no new connections to one that runs with an error.
             Error = task.Unready.Length > 0 ? $"not ready: {task.Unready}" : "",
         };
-        if (state != known.State || !task.IsKnownAs(status))
+        status = PortDetector.Apply(task, running, status, now);
+        if (status.State != known.State || !task.IsKnownAs(status))
             return new Step.Report(status);
         if (question is null)
-            return new Step.Wait(null);
+            return PortDetector.Next(task, seen, now) ?? new Step.Wait(null);
         var next = seen.ProbedAt!.Value + PauseAfter(now - StartOf(task, running));
         return next > now
             ? new Step.Wait(next) { IsWatching = true }
@@ -250,7 +251,7 @@ public static class TaskStepper
             .. task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
                 .Where(port => port.Protocol == PortProtocol.Tcp)
                 .Select(port => port.Target)
-                .Concat(ProxiedPorts(task.Assignment.ServiceLabels))
+                .Concat(PortDetector.ExpectedPorts(task, running))
                 .Distinct(),
         ];
         var ports = published.IsEmpty ? running.Exposed : published;
@@ -259,13 +260,6 @@ public static class TaskStepper
             ? null
             : new Step.Probe(running, ports, now) { OneIsEnough = published.IsEmpty };
     }
-
-    /// <summary>The ports that the service declares for its domains and for the mesh.</summary>
-    private static IEnumerable<uint> ProxiedPorts(IReadOnlyDictionary<string, string> labels) =>
-        GatewayOptions.Domains.Read(labels)
-            .Select(route => route.Port > 0 ? route.Port : GatewayOptions.Port.Read(labels) ?? 0)
-            .Concat(HttpOptions.Ports.Read(labels).Select(OptionTypes.ParsePort))
-            .Where(port => port > 0).Select(port => (uint)port);
 
     private static bool HasReadyProbe(TaskRecord task) =>
         ServiceOptions.Readiness.Read(task.Assignment.ServiceLabels) is not null;

@@ -8,6 +8,7 @@ using Orchestrator.Api.Access;
 using Orchestrator.Api.Audit;
 using Orchestrator.Api.Backups;
 using Orchestrator.Api.Containers;
+using Orchestrator.Api.Domains;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Events;
 using Orchestrator.Api.Http;
@@ -89,6 +90,7 @@ public static class ApiApplication
         new FileVersionEndpoints(context, FileKind.Secret).Map(app);
         new FileVersionEndpoints(context, FileKind.Config).Map(app);
         new VolumeEndpoints(context).Map(app);
+        new RouteEndpoints(context).Map(app);
         new ExplainEndpoints(context).Map(app);
         new RevisionEndpoints(context).Map(app);
         new LogEndpoints(context).Map(app);

@@ -7,6 +7,7 @@ using Orchestrator.Networking.Dns;
 using Orchestrator.Networking.Firewall;
 using Orchestrator.Networking.HelperProcess;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Policies;
 using Orchestrator.Networking.Proxying;
 using Orchestrator.Networking.Routing;
 
@@ -101,10 +102,13 @@ internal sealed partial class NetworkWork : IDisposable
         _udpFlows = new HostUdpFlows(programs, settings);
         _extraRoutes = new ExtraRoutes(programs, space.Path);
         Connector = new Connector(programs, space.Path, Environment.ProcessId);
+        Policies = new PolicyEnforcer(programs, space.Path, logger);
         Proxy = new ProxyKeeper(programs, settings, space.Path, TimeProvider.System, logger);
     }
 
     internal Connector Connector { get; }
+
+    internal PolicyEnforcer Policies { get; }
 
     internal ProxyKeeper Proxy { get; }
 
@@ -144,15 +148,18 @@ internal sealed partial class NetworkWork : IDisposable
         {
             if (_state is null || look || !SameWays(_done?.View, wishes.View))
                 await StandAsync(wishes.View, ct);
+            await Policies.FilterAsync(wishes, isUnknown: _state is null, ct);
             _local = _local.Next(wishes.Published);
             await RouteAsync(wishes, look, ct);
             await PublishAsync(wishes, look, ct);
+            await Policies.ShapeAsync(wishes.View, Mtu, ct);
             if (look)
                 await EndFormerAsync(ct);
             var hasGrown = wishes.View.Networks.Any(network => network.Value.ExtraSubnets.Length
                 > _done?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
+            var mustSave = PolicyEnforcer.HavePoliciesChanged(_done?.View, wishes.View);
             _done = wishes;
-            if (hasGrown)
+            if (mustSave || hasGrown)
                 _made++;
         }
         catch

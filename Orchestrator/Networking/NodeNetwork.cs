@@ -131,6 +131,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         try
         {
             var mtu = await waiting.Done.Task.WaitAsync(ct);
+            _work?.Policies.RequireLimits(task.Task);
             return new PreparedNetworks(TaskAttachments.Of(task, mtu, _settings.HasIpv6), WriteResolver(task));
         }
         finally
@@ -228,6 +229,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         return new NetworkFacts
         {
             LacksRules = !hasRules,
+            BandwidthError = work.Policies.BandwidthError,
             DataPort = view.DataPort,
             DeviceMtu = work.DeviceMtu,
             TaskMtu = work.Mtu,

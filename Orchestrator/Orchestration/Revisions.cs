@@ -111,7 +111,7 @@ internal static class Revisions
             || state.Revision(service.Id, number) is not { } before)
             return [];
         var meta = service.Meta.Touched(now);
-        var spec = WithTasksOf(before.Spec, service.Spec);
+        var spec = DomainRollback.Fit(state, before, WithTasksOf(before.Spec, service.Spec));
         var wanted = service with
         {
             Meta = meta,
@@ -144,7 +144,7 @@ internal static class Revisions
     public static ServiceSpec? Previous(StateSnapshot state, Service service) =>
         service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before ? null
             : number + 1 == service.Revision ? before.Spec
-            : WithTasksOf(before.Spec, service.Spec);
+            : DomainRollback.Fit(state, before, WithTasksOf(before.Spec, service.Spec));
 
     private static bool LeadsToOtherTasks(StateSnapshot state, Service service) =>
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before

@@ -76,6 +76,7 @@ public static class Formats
 
     internal static int OfNode(Node node) => node switch
     {
+        { Description.Networking.ProxyError.Length: > 0 } => Gateway,
         { Tls: not null } => Teams,
         { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Volumes,
         { Description.Volumes: not null } or { Status.IsDataPathDown: true } => Volumes,

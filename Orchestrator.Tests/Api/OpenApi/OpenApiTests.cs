@@ -120,7 +120,7 @@ public sealed class OpenApiTests
             Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));
         await _host.PostAsync("/services/create", """
-            {"Name":"web","Labels":{"com.docker.stack.namespace":"web"},"Mode":{"Replicated":{"Replicas":2}},
+            {"Name":"web","Labels":{"com.docker.stack.namespace":"web","swarmnet.domain":"web.test"},"Mode":{"Replicated":{"Replicas":2}},
              "TaskTemplate":{"ContainerSpec":{"Image":"app:1"}}}
             """);
         await _host.CreateRoleAsync("web", "read:service");

@@ -91,6 +91,12 @@ internal static class NetworkDiagnosis
                 $"networking is unavailable on node {node.Description.Hostname}: {node.Description.Networking!.Error}",
                 "the node gets no tasks that use a network, and its published ports reach no tasks",
                 "fix the reported problem on the node");
+        foreach (var node in nodes.Where(node => node.Description.Networking is { ProxyError.Length: > 0 }))
+            yield return new Finding(Severity.Error, "networks",
+                $"the proxy on node {node.Description.Hostname} has a problem: "
+                + node.Description.Networking!.ProxyError,
+                "requests for domains may fail on that node, and calls from its tasks may bypass the mesh",
+                "read the daemon's log on that node");
         foreach (var node in nodes.Where(node => node.Description.Networking is { TakenPorts.IsEmpty: false }))
             yield return new Finding(Severity.Warn, "ports",
                 $"published ports that are not forwarded to tasks on node {node.Description.Hostname}: "

@@ -1,6 +1,7 @@
 using Orchestrator.Cli.Commands.Access;
 using Orchestrator.Cli.Commands.Backups;
 using Orchestrator.Cli.Commands.Doctor;
+using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Commands.Events;
 using Orchestrator.Cli.Commands.Images;
 using Orchestrator.Cli.Commands.Info;
@@ -91,6 +92,18 @@ internal static class Catalog
                     {
                         Aliases = ["remove"], Build = ServiceAccountCommands.BuildRemove,
                     },
+                ],
+            },
+            new("route", "Inspect the domains of services", CommandTopic.Resource)
+            {
+                Children = [new("ls", "List routes") { Aliases = ["list"], Build = RouteListCommand.Build }],
+            },
+            new("gateway", "Manage the gateway's settings", CommandTopic.Resource)
+            {
+                Children =
+                [
+                    new("inspect", "Show the gateway's settings") { Build = GatewayCommands.BuildInspect },
+                    new("update", "Change the gateway's settings") { Build = GatewayCommands.BuildUpdate },
                 ],
             },
             new("volume", "Manage the local volumes of services", CommandTopic.Resource)
