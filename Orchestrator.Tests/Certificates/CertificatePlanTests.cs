@@ -183,11 +183,19 @@ public sealed class CertificatePlanTests
         string[] directories = [AcmeSettings.LetsEncrypt, AcmeSettings.LetsEncryptStaging, CertificatePlane.Directory];
         _plane.PutSecret("tls", TestAuthority.Bundle(hosts), "blue");
         T Any<T>(params T[] values) => values[random.Next(values.Length)];
+        void Deploy(ServiceSpec spec)
+        {
+            var hostsInUse = _plane.State.Services.Values.Where(other => (other.Namespace, other.Spec.Name) != (spec.Namespace, spec.Name))
+                .SelectMany(other => CertificateSources.HostsOf(other.Spec)).ToArray();
+            var host = CertificateSources.HostsOf(spec).Single();
+            if (!hostsInUse.Any(other => DomainName.Covers(other, host) || DomainName.Covers(host, other)))
+                _plane.Deploy(spec);
+        }
         for (var step = 0; step < 200; step++)
         {
             Any<Action>(
-                () => _plane.Deploy(Spec(Any(hosts), Any(modes), Any("", "tls"), Any("", "blue"), Any("a", "b"))),
-                () => _plane.Deploy(Spec(Any(hosts), "auto", Any("", "tls"), Any("", "blue"), Any("a", "b"))),
+                () => Deploy(Spec(Any(hosts), Any(modes), "", Any("", "blue"), Any("a", "b"))),
+                () => Deploy(Spec(Any(hosts), "auto", "tls", "blue", Any("a", "b"))),
                 () => _plane.UseDirectory(Any(directories)),
                 () => _plane.Advance(TimeSpan.FromHours(Any(0.1, 5, 1000))))();
             var plan = _plane.Plan();

@@ -43,7 +43,7 @@ internal sealed class CertificateLabTests
             "service", "create", "-d", "--name", "web", "--replicas", "2", "--domain", $"{First}=8080", "--no-resolve-image",
             "busybox", "busybox", "httpd", "-f", "-p", "8080", "-h", pages)).Succeeded();
         var start = TimeProvider.System.GetTimestamp();
-        await ServedEverywhereAsync(First);
+        await ExplainedAsync(ServedEverywhereAsync(First));
         await TestContext.Out.WriteLineAsync($"HTTPS on every node after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:0.0} s");
 
         // Each request verifies the certificate in a new handshake, so an expired one would fail it.
@@ -70,10 +70,23 @@ internal sealed class CertificateLabTests
         await Eventually.Get("the certificate on the worker", () => GetAsync(Worker, Second), seen => seen.Error is null);
         Assert.That(pebble.Issued - issued, Is.EqualTo(1));
         await cluster.Daemon(leader).StartAgainAsync();
-        await ServedEverywhereAsync(Second);
+        await ExplainedAsync(ServedEverywhereAsync(Second));
 
         Task ServedEverywhereAsync(string name) => Task.WhenAll(Hosts.Select(host =>
             Eventually.Get($"{name} on host{host}", () => GetAsync(host, name), seen => seen.Error is null)));
+
+        async Task ExplainedAsync(Task wait)
+        {
+            try
+            {
+                await wait;
+            }
+            catch (AssertionException missing)
+            {
+                throw new AssertionException($"{missing.Message}\n{(await cluster.RunAsync("certificate", "ls", "--no-trunc")).All}"
+                    + $"{pebble.Log}\n{cluster.Manager.ReadLog()}");
+            }
+        }
 
         async Task<int> LeaderAsync() => ((string)(await cluster.Api.ReadAsync("/nodes")).AsArray()
             .Single(node => (bool?)node!["ManagerStatus"]?["Leader"] == true)!["Description"]!["Hostname"]!)[^1] - '0';

@@ -71,6 +71,8 @@ internal sealed class PebbleServer : IAsyncDisposable
     /// <summary>Verifies the certificates that it issues.</summary>
     public string IssuingRoot { get; private set; } = "";
 
+    public string Log => string.Join('\n', _log);
+
     public int Issued => _log.Count(line => line.Contains("Issued certificate serial", StringComparison.Ordinal));
 
     public static async Task<PebbleServer> StartAsync(PebbleSetup setup)
