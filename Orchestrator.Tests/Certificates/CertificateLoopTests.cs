@@ -256,6 +256,9 @@ public sealed class CertificateLoopTests
         _ca.IsReachable = false;
         await _rig.OutputAsync($"certificate renew {Host.ToUpperInvariant()}");
         await _rig.FailedAsync(Host);
+        const string labels = $$"""{host="{{Host}}",source="acme"}""";
+        Assert.That((await _rig.Host.GetAsync("/metrics")).Body, Does.Contain($"swarmnet_certificate_failures{labels} 1\n")
+            .And.Contain($"swarmnet_certificate_expiry_timestamp_seconds{labels} {issued.NotAfter.ToUnixTimeSeconds()}\n"));
         _ca.IsReachable = true;
         await _rig.OutputAsync($"certificate renew {Host}");
         await _rig.IssuedAsync(Host, issued);

@@ -1,5 +1,4 @@
 using Orchestrator.Allocation.Domains;
-using Orchestrator.Api.Doctor;
 using Orchestrator.Certificates;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -74,16 +73,13 @@ public sealed class CertificatePlanTests
     public void A_failing_renewal_keeps_the_certificate_and_is_reported()
     {
         var (service, chain) = Issued();
-        Assert.That(CertificateDiagnosis.Of(_plane.State, _plane.Now), Is.Empty);
         _plane.Advance(TimeSpan.FromDays(60));
         _plane.Fail(_plane.Plan().Orders.Single());
         Assert.That((_plane.Served(service), State), Is.EqualTo((chain, CertificateState.Failing)));
-        var finding = CertificateDiagnosis.Of(_plane.State, _plane.Now).Single();
-        Assert.That((finding.Severity, finding.What), Is.EqualTo(
-            (Severity.Warn, $"the certificate for {Host} expires at 2030-04-01T00:00:00Z: refused")));
+        var status = CertificateStatuses.Of(_plane.State, Host, _plane.Now);
+        Assert.That((status.Error, status.NextAttempt), Is.EqualTo(("refused", _plane.Now.AddMinutes(1))));
         _plane.Advance(TimeSpan.FromDays(30));
         Assert.That(State, Is.EqualTo(CertificateState.Expired));
-        Assert.That(CertificateDiagnosis.Of(_plane.State, _plane.Now).Single().Severity, Is.EqualTo(Severity.Error));
     }
 
     [Test]
