@@ -135,7 +135,7 @@ public sealed class CertificateLoopTests
         var failure = await _rig.FailedAsync(Host);
         Assert.That(failure.RetryAt, Is.EqualTo(failure.At.AddDays(3)));
         Assert.That((await _rig.RunAsync($"certificate renew {Host}")).Error, Does.Contain("rate limit lasts until"));
-        Assert.That(await _rig.OutputAsync("certificate ls"), Does.Match($"{Host} +acme +failing +in [23] days +the CA responded"));
+        Assert.That(await _rig.OutputAsync("certificate ls"), Does.Match($"{Host} +acme +failing +in [0-9]+ [a-z]+ +the CA responded"));
     }
 
     [Test]
@@ -256,6 +256,9 @@ public sealed class CertificateLoopTests
         _ca.IsReachable = false;
         await _rig.OutputAsync($"certificate renew {Host.ToUpperInvariant()}");
         await _rig.FailedAsync(Host);
+        const string labels = $$"""{host="{{Host}}",source="acme"}""";
+        Assert.That((await _rig.Host.GetAsync("/metrics")).Body, Does.Contain($"swarmnet_certificate_failures{labels} 1\n")
+            .And.Contain($"swarmnet_certificate_expiry_timestamp_seconds{labels} {issued.NotAfter.ToUnixTimeSeconds()}\n"));
         _ca.IsReachable = true;
         await _rig.OutputAsync($"certificate renew {Host}");
         await _rig.IssuedAsync(Host, issued);

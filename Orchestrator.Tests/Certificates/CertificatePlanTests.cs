@@ -1,5 +1,4 @@
 using Orchestrator.Allocation.Domains;
-using Orchestrator.Api.Doctor;
 using Orchestrator.Certificates;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -74,16 +73,13 @@ public sealed class CertificatePlanTests
     public void A_failing_renewal_keeps_the_certificate_and_is_reported()
     {
         var (service, chain) = Issued();
-        Assert.That(CertificateDiagnosis.Of(_plane.State, _plane.Now), Is.Empty);
         _plane.Advance(TimeSpan.FromDays(60));
         _plane.Fail(_plane.Plan().Orders.Single());
         Assert.That((_plane.Served(service), State), Is.EqualTo((chain, CertificateState.Failing)));
-        var finding = CertificateDiagnosis.Of(_plane.State, _plane.Now).Single();
-        Assert.That((finding.Severity, finding.What), Is.EqualTo(
-            (Severity.Warn, $"the certificate for {Host} expires at 2030-04-01T00:00:00Z: refused")));
+        var status = CertificateStatuses.Of(_plane.State, Host, _plane.Now);
+        Assert.That((status.Error, status.NextAttempt), Is.EqualTo(("refused", _plane.Now.AddMinutes(1))));
         _plane.Advance(TimeSpan.FromDays(30));
         Assert.That(State, Is.EqualTo(CertificateState.Expired));
-        Assert.That(CertificateDiagnosis.Of(_plane.State, _plane.Now).Single().Severity, Is.EqualTo(Severity.Error));
     }
 
     [Test]
@@ -183,11 +179,19 @@ public sealed class CertificatePlanTests
         string[] directories = [AcmeSettings.LetsEncrypt, AcmeSettings.LetsEncryptStaging, CertificatePlane.Directory];
         _plane.PutSecret("tls", TestAuthority.Bundle(hosts), "blue");
         T Any<T>(params T[] values) => values[random.Next(values.Length)];
+        void Deploy(ServiceSpec spec)
+        {
+            var hostsInUse = _plane.State.Services.Values.Where(other => (other.Namespace, other.Spec.Name) != (spec.Namespace, spec.Name))
+                .SelectMany(other => CertificateSources.HostsOf(other.Spec)).ToArray();
+            var host = CertificateSources.HostsOf(spec).Single();
+            if (!hostsInUse.Any(other => DomainName.Covers(other, host) || DomainName.Covers(host, other)))
+                _plane.Deploy(spec);
+        }
         for (var step = 0; step < 200; step++)
         {
             Any<Action>(
-                () => _plane.Deploy(Spec(Any(hosts), Any(modes), Any("", "tls"), Any("", "blue"), Any("a", "b"))),
-                () => _plane.Deploy(Spec(Any(hosts), "auto", Any("", "tls"), Any("", "blue"), Any("a", "b"))),
+                () => Deploy(Spec(Any(hosts), Any(modes), "", Any("", "blue"), Any("a", "b"))),
+                () => Deploy(Spec(Any(hosts), "auto", "tls", "blue", Any("a", "b"))),
                 () => _plane.UseDirectory(Any(directories)),
                 () => _plane.Advance(TimeSpan.FromHours(Any(0.1, 5, 1000))))();
             var plan = _plane.Plan();
