@@ -7,7 +7,7 @@ public sealed class ArchitectureTests
 {
     private static readonly string[] BelowRoles =
     [
-        "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
+        "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Certificates", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
         "Networking", "Orchestration", "Primitives", "Registries", "Runtime", "Security", "Serialization", "Store",
     ];
 
@@ -29,6 +29,7 @@ public sealed class ArchitectureTests
         ["Managers"] = ["Store", "Model", "Consensus", "Security", "Serialization", "Primitives"],
         ["Dispatching"] = ["Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
         ["Agents"] = ["Runtime", "Networking", "Model", "Security", "Serialization", "Primitives"],
+        ["Certificates"] = ["Allocation", "Store", "Model", "Security", "Primitives"],
         ["Hooks"] = ["Api", "Store", "Model", "Security", "Primitives"],
         ["Api"] =
         [

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
 using Orchestrator.Api.Audit;
 using Orchestrator.Api.Backups;
+using Orchestrator.Api.Certificates;
 using Orchestrator.Api.Containers;
 using Orchestrator.Api.Domains;
 using Orchestrator.Api.Engines;
@@ -105,6 +106,7 @@ public static class ApiApplication
         new UserEndpoints(context).Map(app);
         new RoleEndpoints(context).Map(app);
         new ServiceAccountEndpoints(context).Map(app);
+        new CertificateEndpoints(context).Map(app);
         new IdentityProviderEndpoints(context).Map(app);
         new SignInEndpoints(context).Map(app);
         new NamespaceEndpoints(context).Map(app);

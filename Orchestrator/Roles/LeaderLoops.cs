@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
 using Orchestrator.Api.Images;
+using Orchestrator.Certificates;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
@@ -77,6 +78,7 @@ internal sealed class LeaderLoops
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);
+        loops.Start("certificates", Certificates().RunAsync);
         loops.Start("images", new ImageLoop(
             _store, _fenced, streams, _context.Time, _context.Logging.CreateLogger<ImageLoop>()).RunAsync);
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
@@ -118,6 +120,15 @@ internal sealed class LeaderLoops
     private IEnumerable<IPAddress> ManagerAddresses() => _node.Status.Membership.Members
         .Select(member => IPEndPoint.TryParse(member.Address, out var known) ? known.Address : null)
         .OfType<IPAddress>();
+
+    private CertificateLoop Certificates() => new(
+        new CertificateContext(
+            _store, _proposer, _context.Time, () => RandomNumberGenerator.GetInt32(int.MaxValue) / (double)int.MaxValue)
+        {
+            CheckChallenge = ChallengeCheck.OverNetwork(_context.Time).RunAsync,
+            CreateHandler = AcmeConnection.CreateHandler,
+        },
+        _context.Logging.CreateLogger<CertificateLoop>());
 
     private ManagerLoop Keeper() => new(_node, _store, _proposer, _context.Logging.CreateLogger<ManagerLoop>());
 

@@ -44,7 +44,7 @@ internal static class DocumentedRoutes
     [
         .. Services(), .. Placement(), .. Volumes(), .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
-        .. AccessRoutes.Rows, .. DomainRoutes.Rows,
+        .. AccessRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
         .. ServiceAccountRoutes.Rows, .. OidcRoutes.Rows,
     ];
 

@@ -22,6 +22,7 @@ internal sealed class MetricsReport : IDisposable
         _gauges = new Meter(Instruments.MeterName, version: null, tags: null, scope: this);
         NodeGauges.AddTo(_gauges, context);
         StateGauges.AddTo(_gauges, context);
+        CertificateGauges.AddTo(_gauges, context);
         _tasks = new TaskGauges(_gauges, context);
         _traffic = new TrafficGauges(_gauges, context);
         _listener = Listen(

@@ -1,5 +1,6 @@
 using Orchestrator.Cli.Commands.Access;
 using Orchestrator.Cli.Commands.Backups;
+using Orchestrator.Cli.Commands.Certificates;
 using Orchestrator.Cli.Commands.Doctor;
 using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Commands.Events;
@@ -80,6 +81,17 @@ internal static class Catalog
                     new("prune", "Remove all unused networks") { Build = NetworkPrune.Build },
                     new("share", "Share a network with other namespaces") { Build = NetworkShare.Build },
                     new("unshare", "Stop sharing a network") { Build = NetworkShare.BuildUnshare },
+                ],
+            },
+            new("certificate", "Manage the certificates of domains", CommandTopic.Resource)
+            {
+                Children =
+                [
+                    new("ca", "Print the internal CA's root certificate") { Build = CertificateCommands.BuildCa },
+                    new("inspect", "Show certificates") { Build = CertificateCommands.BuildInspect },
+                    new("ls", "List certificates") { Aliases = ["list"], Build = CertificateCommands.BuildList },
+                    new("renew", "Renew certificates or retry their orders") { Build = CertificateCommands.BuildRenew },
+                    new("settings", "Show or change the ACME settings") { Build = AcmeSettingsCommand.Build },
                 ],
             },
             new("service-account", "Manage the API identities of services", CommandTopic.Resource)
