@@ -41,24 +41,18 @@ public sealed record AccessLogStreamRequest : StreamRequest
     /// <summary>Empty for all services of the namespace.</summary>
     [Key(1)] public string ServiceId { get; init; } = "";
 
-    /// <summary>Includes requests that matched no route, which belong to no namespace.</summary>
-    [Key(2)] public bool IncludesUnrouted { get; init; }
-
-    [Key(3)] public DateTimeOffset? Since { get; init; }
+    [Key(2)] public DateTimeOffset? Since { get; init; }
 
     /// <summary>Status codes, and 1 to 5 for their classes; empty for all.</summary>
-    [Key(4)] public ImmutableArray<int> Statuses { get; init; } = [];
+    [Key(3)] public ImmutableArray<int> Statuses { get; init; } = [];
 
     /// <summary>The number of past entries; null for all.</summary>
-    [Key(5)] public int? Tail { get; init; }
+    [Key(4)] public int? Tail { get; init; }
 
-    [Key(6)] public bool Follow { get; init; }
+    [Key(5)] public bool Follow { get; init; }
 
     public bool Matches(AccessLogEntry entry) =>
-        (entry.ServiceId.Length == 0
-            ? IncludesUnrouted
-            : Namespaces.ToStored(entry.Namespace) == Namespace
-                && (ServiceId.Length == 0 || entry.ServiceId == ServiceId))
+        entry.Namespace == Namespace && (ServiceId.Length == 0 || entry.ServiceId == ServiceId)
         && !(entry.Time < Since)
         && (Statuses.IsEmpty || Statuses.Contains(entry.Status) || Statuses.Contains(entry.Status / 100));
 }

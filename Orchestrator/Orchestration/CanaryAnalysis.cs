@@ -32,7 +32,7 @@ internal static class CanaryAnalysis
     /// <summary>Up to this error rate of the old revision, an ejection cannot be explained by chance.</summary>
     private const double HealthyRate = 0.02;
 
-    /// <summary>From this error rate on, being no worse than the old revision does not show that a canary works.</summary>
+    /// <summary>From this error rate on, matching the old revision does not show that a canary works.</summary>
     private const double BrokenRate = 0.5;
 
     /// <summary>Each new message is a write, an event and a new version of the service.</summary>
@@ -78,15 +78,15 @@ internal static class CanaryAnalysis
         var (spec, canary, old) = (service.Spec, evidence.Canary, evidence.Old);
         var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
         var tolerance = Text($"{points:0.###} percentage point{(points == 1 ? "" : "s")}");
-        if (canary.Failures >= MinFailures && LeastExcess(canary, old) > points / 100)
+        if (!evidence.IsWarmingUp && canary.Failures >= MinFailures && LeastExcess(canary, old) > points / 100)
             return new(CanaryStep.RollBack, $"its error rate exceeds the old revision's by more than {tolerance}");
         // An ejected task receives almost no requests, so its error rate would stay inconclusive.
         var isEjected = evidence is { OldDuringEjection: not null, IsOldEjected: false };
         if (isEjected && evidence.OldDuringEjection is { Attempts: >= MinFailures, ErrorRate: <= HealthyRate }
-            && old.ErrorRate <= HealthyRate)
+            && old.ErrorRate <= HealthyRate && !evidence.IsWarmingUp)
             return new(CanaryStep.RollBack, "the circuit breaker ejected it while the old revision was healthy");
 
-        var (readyAt, minimum) = (ReadyAt(state, service), CanaryOptions.MinRequests.Of(spec));
+        var (readyAt, minimum) = (ReadyAt(state, service) + CanaryEvidence.WarmUp, CanaryOptions.MinRequests.Of(spec));
         var start = readyAt > evidence.Since ? readyAt.Value : evidence.Since;
         var awaited = readyAt is null ? "the canary tasks to become ready"
             : now < start + duration ? $"the end of the analysis period of {Text(duration)}"

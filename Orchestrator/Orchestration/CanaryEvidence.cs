@@ -6,6 +6,14 @@ namespace Orchestrator.Orchestration;
 /// <param name="Since">the start of the observation</param>
 internal sealed record CanaryEvidence(DateTimeOffset Since)
 {
+    /// <summary>
+    /// A task without a readiness probe refuses connections until it listens. Its failures are forgiven if it responds
+    /// within this time.
+    /// </summary>
+    public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(5);
+
+    public bool IsWarmingUp { get; init; }
+
     public AttemptTally Canary { get; init; }
 
     public AttemptTally Old { get; init; }
@@ -24,13 +32,14 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
     /// <param name="tasks">the service's tasks that are meant to run</param>
     /// <param name="poll">one report for each node</param>
     public CanaryEvidence With(
-        Service service, IReadOnlyList<ServiceTask> tasks, IReadOnlyDictionary<NodeId, NodeTraffic> poll)
+        Service service, IReadOnlyList<ServiceTask> tasks, IReadOnlyDictionary<NodeId, NodeTraffic> poll,
+        DateTimeOffset at)
     {
         // An overtaken update may have left its own canaries, which are no standard to compare with.
         var (revision, from) = (service.TemplateRevision, service.UpdateStatus!.From);
         var oldRevision = tasks.Any(task => task.Revision == from) ? from
             : tasks.FirstOrDefault(task => task.Revision != revision)?.Revision ?? from;
-        var (canary, old, readings) = (Canary, default(AttemptTally), Readings.ToBuilder());
+        var (canary, old, readings) = (default(AttemptTally), default(AttemptTally), Readings.ToBuilder());
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
             var now = new Reading(traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
@@ -40,13 +49,14 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
             readings[node] = now;
         }
         var ejected = poll.Values.SelectMany(traffic => traffic.Ejected).ToHashSet();
+        var isEjected = tasks.Any(task => task.Revision == revision && ejected.Contains(task.Id));
+        var isWarmingUp = tasks.Any(task => task.Revision == revision && at < task.RunningSince + WarmUp);
         return this with
         {
-            Canary = canary,
+            IsWarmingUp = isWarmingUp,
+            Canary = isWarmingUp && !isEjected && canary.Failures < canary.Attempts ? default : Canary.Plus(canary),
             Old = Old.Plus(old),
-            OldDuringEjection = tasks.Any(task => task.Revision == revision && ejected.Contains(task.Id))
-                ? OldDuringEjection?.Plus(old) ?? default(AttemptTally)
-                : null,
+            OldDuringEjection = isEjected ? OldDuringEjection?.Plus(old) ?? default(AttemptTally) : null,
             IsOldEjected = tasks.Any(task => task.Revision == oldRevision && ejected.Contains(task.Id)),
             MissingNodes = poll.Values.Count(traffic => traffic.Error.Length > 0),
             Readings = readings.ToImmutable(),

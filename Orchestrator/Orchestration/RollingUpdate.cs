@@ -388,9 +388,8 @@ internal sealed class UpdateProgress
                 {
                     State = UpdateState.Paused,
                     Message = $"{(KeepsOldTasks ? SlotCount : _status.Canary)} of {_plan.Wanted.Length} tasks run the "
-                        + "new template, the others are "
-                        + $"waiting for promotion: swarmnet service promote {_service.Spec.Name}"
-                        + $"{Namespaces.Flag(_service.Namespace)}, or abort",
+                        + "new template, the others are waiting for promotion: swarmnet service promote "
+                        + $"{_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, or abort",
                 })
                 : null;
         var watched = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;

@@ -15,6 +15,7 @@ import { servicesView } from './services.js';
 import { askToSignIn, base, signIn, storedToken, takeToken } from './signin.js';
 import { taskView } from './task.js';
 import { configsView, networksView, secretsView } from './things.js';
+import { trafficView } from './traffic.js';
 import { usersView } from './users.js';
 import { draw, h, painter, redraw } from './view.js';
 import { capital, fullMoment, number } from './words.js';
@@ -30,6 +31,7 @@ const Views = {
     __proto__: null,
     '': mapView,
     services: servicesView,
+    traffic: trafficView,
     nodes: nodesView,
     deploy: deployView,
     networks: networksView,
@@ -43,6 +45,7 @@ const Single = { __proto__: null, services: serviceView, nodes: nodeView, tasks:
 const Menu = [
     ['', 'Map'],
     ['services', 'Services'],
+    ['traffic', 'Traffic'],
     ['nodes', 'Nodes'],
     ['deploy', 'Deploy'],
     ['networks', 'Networks'],
@@ -56,6 +59,7 @@ const Menu = [
 /** What a view needs beside the watch stream. */
 const Permissions = {
     __proto__: null,
+    traffic: 'read usage',
     networks: 'read network',
     secrets: 'read secret',
     configs: 'read config',
@@ -63,6 +67,11 @@ const Permissions = {
     users: 'read user',
     audit: 'read audit',
 };
+
+const hasTraffic = () =>
+    [...cluster.services.values()].some(
+        ({ Spec }) => Spec.Labels?.['swarmnet.domain'] || Spec.Labels?.['swarmnet.http.port'],
+    );
 
 const needsWatch = kind => kind !== 'users' && kind !== 'audit';
 
@@ -120,7 +129,7 @@ function paint() {
             { class: 'menu', 'aria-label': 'Views' },
             link([], { class: 'brand' }, 'swarmnet'),
             namespaceSwitch(),
-            Menu.filter(([path]) => !missingFor(path)).map(([path, title]) =>
+            Menu.filter(([path]) => !missingFor(path) && (path !== 'traffic' || hasTraffic())).map(([path, title]) =>
                 link(
                     path ? [path] : [],
                     {

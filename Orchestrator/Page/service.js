@@ -5,6 +5,7 @@ import { Answer } from './answer.js';
 import { Attention } from './attention.js';
 import { cluster, serviceNamed, tasksOf } from './cluster.js';
 import { Growth, nodeLink } from './controls.js';
+import { domainList } from './domains.js';
 import { history } from './history.js';
 import { Logs } from './logs.js';
 import { here, link } from './route.js';
@@ -38,6 +39,7 @@ export function serviceView([name]) {
         () => read(`api/swarmnet/v1/explain/services/${serviceNamed(name).ID}`),
         'read service',
     );
+    const domains = domainList();
     let logs = null;
 
     function draw() {
@@ -76,6 +78,7 @@ export function serviceView([name]) {
                     actButton('Remove', () => removeService(service), 'danger'),
                 ),
             ),
+            domains(service),
             progress(service),
             service.Endpoint?.Ports && closedPorts(explanation.get(Math.floor(now() / Fresh))?.Closed),
             tab === '' && attention.draw(one => one.service?.ID === service.ID && one.kind !== 'update', true),
@@ -144,7 +147,8 @@ function progress(service) {
         h(
             'span',
             { class: 'buttons' },
-            update.state.endsWith('paused') && actButton('Continue update', () => promote(service)),
+            (update.state.endsWith('paused') || update.message.startsWith('canary analysis'))
+                && actButton('Continue update', () => promote(service)),
             !update.state.startsWith('rollback') && actButton('Abort update', () => abort(service)),
         ),
     );

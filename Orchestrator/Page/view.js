@@ -9,6 +9,8 @@ const drawn = new WeakMap();
 /** Set as properties, since the attribute of that name only says how they begin. */
 const Properties = new Set(['value', 'checked', 'disabled']);
 
+const Shapes = new Set(['svg', 'path', 'text']);
+
 /**
  * An element. Children are elements, text and lists of them; nothing, null and false leave a gap.
  * @param props attributes, handlers (onclick), style as an object; key tells brothers apart; attach(element) is called
@@ -82,7 +84,9 @@ function arrange(parent, old, next) {
 
 function make(piece) {
     if (piece.tag === '') return (piece.node = document.createTextNode(piece.text));
-    const node = (piece.node = document.createElement(piece.tag));
+    const node = (piece.node = Shapes.has(piece.tag)
+        ? document.createElementNS('http://www.w3.org/2000/svg', piece.tag)
+        : document.createElement(piece.tag));
     arrange(node, [], piece.children);
     for (const name in piece.props) set(node, name, piece.props[name], undefined);
     piece.end = piece.props.attach?.(node);

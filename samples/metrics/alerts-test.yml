@@ -77,3 +77,30 @@ tests:
     alert_rule_test:
       - eval_time: 10m
         alertname: SwarmNoManagerToSpare
+
+  - name: a tenth of the requests fail, and a task stays ejected
+    interval: 1m
+    input_series:
+      - series: 'swarmnet_http_requests_total{node="host1", service="web", caller="gateway", status="2xx"}'
+        values: 0+90x15
+      - series: 'swarmnet_http_requests_total{node="host2", service="web", caller="gateway", status="5xx"}'
+        values: 0+10x15
+      - series: 'swarmnet_http_ejected_tasks{node="host2", service="web"}'
+        values: 1x15
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SwarmHttpErrors
+      - eval_time: 12m
+        alertname: SwarmHttpErrors
+        exp_alerts:
+          - exp_labels: { severity: warning, service: web }
+            exp_annotations:
+              summary: "10% of the requests to web fail"
+              action: "swarmnet route logs web --status 5xx"
+      - eval_time: 12m
+        alertname: SwarmTaskEjected
+        exp_alerts:
+          - exp_labels: { severity: warning, service: web }
+            exp_annotations:
+              summary: "The circuit breaker has ejected tasks of web"
+              action: "swarmnet service logs web"

@@ -56,6 +56,27 @@ groups:
           summary: "The update of {{ $labels.service }} is paused"
           action: "swarmnet service inspect --pretty {{ $labels.service }} shows the reason"
 
+      - alert: SwarmHttpErrors
+        # Every node reports its own requests, so these are summed.
+        expr: |
+          sum by (namespace, service) (rate(swarmnet_http_requests_total{status="5xx"}[5m]))
+            / sum by (namespace, service) (rate(swarmnet_http_requests_total[5m])) > 0.05
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.service }} fail"
+          action: "swarmnet route logs {{ $labels.service }} --status 5xx"
+
+      - alert: SwarmTaskEjected
+        expr: max by (namespace, service) (swarmnet_http_ejected_tasks) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The circuit breaker has ejected tasks of {{ $labels.service }}"
+          action: "swarmnet service logs {{ $labels.service }}"
+
       - alert: SwarmTasksWait
         expr: max(swarmnet_unplaced_tasks) > 0
         for: 5m

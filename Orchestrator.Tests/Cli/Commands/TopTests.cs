@@ -23,6 +23,13 @@ public sealed class TopTests
                    "Limit":{"NanoCPUs":500000000,"MemoryBytes":67108864}}]}
         """;
 
+    private const string Traffic = """
+        {"Services":[{"ID":"s1","Name":"web","Rates":{"Requests":200,"Errors":5,"P95Ms":48},"Callers":[
+           {"Kind":"gateway","Name":"gateway","Rates":{"Requests":200,"Errors":5,"Retries":1.5,"P50Ms":4.21,"P95Ms":48,"P99Ms":250}},
+           {"Kind":"service","Name":"gateway","Rates":{}}]}],
+         "Warnings":["the traffic of node host2 is missing: it is down"]}
+        """;
+
     [Test]
     public async Task Tasks_show_what_they_use_and_what_bounds_them() => Assert.That(await RunAsync("tasks"), Is.EqualTo("""
         TASK      NODE      CPU %     RESERVED / LIMIT   MEMORY    RESERVED / LIMIT   NET I/O       BLOCK I/O   PIDS
@@ -45,6 +52,32 @@ public sealed class TopTests
         host2     1         --        0.25 / 4           --        -- / 8GiB          --            --          --
 
         """));
+
+    [Test]
+    public async Task Services_show_their_requests_once_one_uses_the_proxy()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/traffic", Traffic)
+            .On("GET /swarmnet/v1/usage", Before).On("GET /swarmnet/v1/usage", Now);
+        var outcome = await CliRun.RunAsync(daemon, "top");
+        Assert.That(outcome.Out, Is.EqualTo("""
+            SERVICE   TASKS     CPU %     RESERVED / LIMIT   MEMORY    RESERVED / LIMIT   NET I/O       BLOCK I/O   PIDS      REQ/S     5XX %     P95
+            web       2         25.00%    0.5 / 1            2MiB      -- / 128MiB        2KiB / 1KiB   --          3         200       2.5%      48ms
+
+            """));
+        Assert.That(outcome.Error, Is.EqualTo("Warning: the traffic of node host2 is missing: it is down\n"));
+    }
+
+    [Test]
+    public async Task Traffic_has_a_row_for_each_caller()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/traffic", Traffic);
+        Assert.That((await CliRun.RunAsync(daemon, "top", "traffic")).Out, Is.EqualTo("""
+            SERVICE   CALLER      REQ/S     5XX %     P50       P95       P99       RETRIES/S   LIMITED/S
+            web       (gateway)   200       2.5%      4.2ms     48ms      250ms     1.5         0
+            web       gateway     0         --        --        --        --        0           0
+
+            """));
+    }
 
     [Test]
     public async Task Another_subject_is_refused()

@@ -73,7 +73,6 @@ public sealed record AccessLogLineDto
 
     public string? Node { get; set; }
 
-    /// <summary>Absent if the request matched no route.</summary>
     public string? Service { get; set; }
 
     /// <summary><c>gateway</c>, the name of a service of this namespace, or <c>other</c>.</summary>

@@ -73,8 +73,10 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     }
 
     /// <summary>While following, it reconnects to nodes that were lost, and connects to new ones.</summary>
-    private async Task ReadNodesAsync(Dictionary<NodeId, NodeFeed> feeds, CancellationToken ct)
+    private async Task ReadNodesAsync(Dictionary<NodeId, NodeFeed> feeds, CancellationToken until)
     {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(until);
+        var ct = life.Token;
         try
         {
             foreach (var feed in feeds.Values)
@@ -97,10 +99,9 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         }
         finally
         {
-            // After a failure the other feeds end only when the client's side cancels them.
-            if (ct.IsCancellationRequested)
-                await Task.WhenAll(feeds.Values.Select(feed => feed.Work))
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await life.CancelAsync();
+            await Task.WhenAll(feeds.Values.Select(feed => feed.Work))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -169,7 +170,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             Warning = $"requests of node {feed.Node.Description.Hostname} may be missing: {problem}",
         }, ct);
 
-    private AccessLogLineDto LineOf(Node node, AccessLogEntry entry) => new()
+    private static AccessLogLineDto LineOf(Node node, AccessLogEntry entry) => new()
     {
         Time = entry.Time, Node = node.Description.Hostname, Service = Wire.OrNull(entry.Service),
         Caller = CallerOf(entry), Client = entry.Client, Method = entry.Method, Scheme = entry.Scheme,
@@ -178,9 +179,16 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         Attempts = entry.Attempts > 0 ? entry.Attempts : null, Error = Wire.OrNull(entry.Error),
     };
 
-    private string CallerOf(AccessLogEntry entry) => entry.Caller == RequestCounters.GatewayCaller
-        ? entry.Caller
-        : manager.State.Service(new ServiceId(entry.Caller))?.Spec.Name ?? ClusterTraffic.OtherCaller;
+    /// <summary>The log has qualified names. Those of other namespaces are hidden.</summary>
+    private static string CallerOf(AccessLogEntry entry)
+    {
+        var name = entry.Caller[(entry.Caller.IndexOf('/', StringComparison.Ordinal) + 1)..];
+        return entry.Caller == RequestCounters.GatewayCaller
+            || (entry.Caller != RequestCounters.UnknownCaller
+                && entry.Caller == Namespaces.Qualify(entry.Namespace, name))
+            ? name
+            : ClusterTraffic.OtherCaller;
+    }
 
     private sealed class NodeFeed(Node node)
     {

@@ -6,7 +6,7 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Api.Traffic;
 
-/// <summary>Runs on the leader. It polls the nodes only while an update is under <see cref="CanaryAnalysis"/>.</summary>
+/// <summary>The leader's loop. It polls nodes only while an update is under <see cref="CanaryAnalysis"/>.</summary>
 internal sealed partial class CanaryLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
@@ -43,8 +43,9 @@ internal sealed partial class CanaryLoop(
             if (latest.Service(key.Service) is not { } service || !IsAnalyzed(latest, service)
                 || UpdateKey.Of(service) != key)
                 continue;
-            var evidence = _evidence[key] = before.With(service, CanaryAnalysis.TasksOf(latest, service), poll);
-            await ProposeAsync(service, CanaryAnalysis.Decide(latest, service, evidence, time.GetUtcNow()), ct);
+            var now = time.GetUtcNow();
+            var evidence = _evidence[key] = before.With(service, CanaryAnalysis.TasksOf(latest, service), poll, now);
+            await ProposeAsync(service, CanaryAnalysis.Decide(latest, service, evidence, now), ct);
         }
         return true;
     }

@@ -17,12 +17,10 @@ internal sealed class TrafficEndpoints(ApiContext context)
     /// <summary>The manager holds the tail in memory.</summary>
     private const int MaxTail = 10_000;
 
-    private static readonly Permission ReadLog = new(Verb.Read, "log");
-
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/swarmnet/v1/traffic", RatesAsync).Requires(Verb.Read, "usage");
-        routes.MapGet("/swarmnet/v1/access-log", StreamAsync).Requires(ReadLog.Verb, ReadLog.Kind);
+        routes.MapGet("/swarmnet/v1/access-log", StreamAsync).Requires(Verb.Read, "log");
     }
 
     private async Task RatesAsync(HttpContext http)
@@ -62,8 +60,6 @@ internal sealed class TrafficEndpoints(ApiContext context)
         {
             Namespace = manager.Namespace,
             ServiceId = name.Length == 0 ? "" : ProxiedService(state, name).Id.Value,
-            IncludesUnrouted = name.Length == 0 && manager.Namespace.Length == 0
-                && manager.Caller.Has(ReadLog, Namespaces.All),
             Since = since,
             Statuses =
             [

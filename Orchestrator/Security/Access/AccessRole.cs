@@ -25,7 +25,8 @@ internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
     /// <summary>A read-only web UI token.</summary>
     public static AccessRole WebUiViewer { get; } = new(Grant(
         Verb.Read, "config", "diagnosis", "event", "identity", "info", "log", "log-level", "namespace", "network",
-        "node", "overview", "secret", "service", "task", "usage", "volume", "web-ui-session", "web-ui-token"));
+        "node", "overview", "route", "secret", "service", "task", "usage", "volume", "web-ui-session",
+        "web-ui-token"));
 
     /// <summary>A writable web UI token in the browser, which makes changes through commands and terminals.</summary>
     public static AccessRole WebUiEditor { get; } =

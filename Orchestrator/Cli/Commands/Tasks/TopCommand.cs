@@ -30,7 +30,8 @@ internal static class TopCommand
     {
         Examples =
         [
-            "swarmnet top", "swarmnet top nodes", "swarmnet top traffic", "swarmnet top tasks --no-stream --format json",
+            "swarmnet top", "swarmnet top nodes", "swarmnet top traffic",
+            "swarmnet top tasks --no-stream --format json",
         ],
         Usage = "[nodes|services|tasks|traffic]",
         MaxArguments = 1,
@@ -59,7 +60,8 @@ internal static class TopCommand
             else
             {
                 var now = await run.Api.GetUsageAsync(ct);
-                UsageView(subject, traffic).Write(text, RowsOf(subject, new UseRows(before, now)), run.Text("--format"));
+                var rows = RowsOf(subject, new UseRows(before, now));
+                UsageView(subject, traffic).Write(text, rows, run.Text("--format"));
                 before = now;
             }
             foreach (var warning in traffic.Warnings)
@@ -106,7 +108,7 @@ internal static class TopCommand
                 .. TrafficColumns.Of<(string Service, CallerTrafficDto Caller)>(row => row.Caller.Rates),
             ],
             CallerFields)
-        .Write(output, [.. traffic.Services.SelectMany(one => one.Callers, (one, caller) => (one.Name, caller))], format);
+        .Write(output, [.. traffic.Services.SelectMany(one => one.Callers, (one, row) => (one.Name, row))], format);
 
     private static IReadOnlyList<UsageRow> RowsOf(string subject, UseRows rows) =>
     [

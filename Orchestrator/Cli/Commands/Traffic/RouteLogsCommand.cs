@@ -28,15 +28,15 @@ internal static class RouteLogsCommand
         [
             Flag.Switch("--follow", "Keep streaming new requests", "-f"),
             Flag.Text(
-                "--tail", "Number of past requests, up to 10000, or all (default 100; all with --since)", "number", "-n"),
+                "--tail", "Past requests to show: up to 10000, or all (default 100; all with --since)", "number", "-n"),
             Flag.Text("--since", "Show requests since this time: 10m, 2026-11-20T17:00:00Z or Unix seconds", "time"),
             Flag.Text("--status", "Show only these status codes or classes: 5xx, or 401,403", "list"),
             Flag.Format("json, or a template like '{{.Status}} {{.Path}}'"),
         ],
     };
 
-    /// <summary>Escapes control and format characters as JSON does, so that a client cannot control a terminal.</summary>
-    internal static string Escape(string text) =>
+    /// <summary>Escapes control and format characters, so that a client cannot control a terminal.</summary>
+    private static string Escape(string text) =>
         text.Any(IsUnsafe) ? string.Concat(text.Select(c => IsUnsafe(c) ? $"\\u{(int)c:x4}" : $"{c}")) : text;
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
