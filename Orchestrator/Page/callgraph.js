@@ -11,7 +11,7 @@
 /** @typedef {{id: string, column: number, x: number, y: number, height: number, calls: Call[]}} Box */
 
 /** In pixels. A lane holds the labels in front of a column, and a bend the curves that lead to them. */
-export const Size = { box: 150, lane: 190, bend: 56, row: 22, least: 40, gap: 8 };
+export const Size = { box: 130, lane: 250, bend: 56, row: 22, least: 40, gap: 8 };
 
 /**
  * @param {string[]} ids in the order that breaks ties

@@ -26,6 +26,9 @@ const isService = (/** @type {string} */ id) => !id.startsWith('(');
 const titleOf = (/** @type {string} */ id) => (isService(id) ? id : (Titles[id] ?? id));
 const nameCell = (/** @type {string} */ id) => (isService(id) ? link(['services', id], null, id) : titleOf(id));
 
+/** Keeps the end, because the services of a stack share their prefix. */
+const shorten = (/** @type {string} */ name) => (name.length > 11 ? `…${name.slice(-10)}` : name);
+
 const digits = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 const share = (/** @type {Rates} */ rates) => (rates.Requests > 0 ? rates.Errors / rates.Requests : 0);
 const percent = (/** @type {Rates} */ rates) => `${Number((share(rates) * 100).toFixed(1))}%`;
@@ -143,7 +146,8 @@ export function trafficView() {
             box.calls.map((call, index) => ({
                 ...edgeOf(/** @type {Box} */ (boxes.get(call.from)), box, index),
                 key: `${call.from} ${call.to}`,
-                rates: call.rates,
+                // Curves that run together cannot be traced, so a label names its caller.
+                label: (isService(call.from) ? `${shorten(call.from)}: ` : '') + summary(call.rates),
                 kinds: [
                     call.rates.Requests === 0 ? 'idle' : share(call.rates) >= FailingShare ? 'failing' : '',
                     boxes.has(active) && active !== call.from && active !== call.to ? 'faded' : '',
@@ -164,7 +168,7 @@ export function trafficView() {
                         h(
                             'text',
                             { key: `label ${edge.key}`, x: edge.x + 4, y: edge.y - 5, class: edge.kinds },
-                            summary(edge.rates),
+                            edge.label,
                         ),
                     ),
                 ),

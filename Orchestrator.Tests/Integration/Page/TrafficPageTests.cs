@@ -6,25 +6,32 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.Page;
 
-/// <summary>The browser gets scripted rates, because a proxy needs root.</summary>
+/// <summary>The large graph has scripted rates, because a proxy needs root.</summary>
 internal sealed class TrafficPageTests
 {
     [Test]
-    public async Task The_graph_of_fifty_services_has_no_overlaps_and_works_with_the_keyboard()
+    public async Task Domains_are_links_and_the_graph_of_fifty_services_is_readable_with_the_keyboard()
     {
         await using var browser = await PageBrowser.StartAsync();
         await using var daemon = await DaemonProcess.StartAsync(new DaemonSetup { MoreArguments = ["--ui-addr", "127.0.0.1:0"] });
         await daemon.InitAsync();
-        var page = await browser.OpenAsync(daemon);
+        var page = await browser.OpenAsync(daemon, "--read-only");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Events" })).ToBeVisibleAsync();
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Traffic" })).ToHaveCountAsync(0);
+        (await daemon.SwarmnetAsync(
+            "service", "create", "-d", "--name", "shop", "--replicas", "0", "--domain", "shop.test", "--domain", "*.shop.test",
+            "--domain-tls", "internal", "--domain-port", "80", "--no-resolve-image", "sleep", "60")).Succeeded();
+        await page.GetByRole(AriaRole.Link, new() { Name = "Traffic" }).ClickAsync();
+        await page.GetByRole(AriaRole.Link, new() { Name = "shop" }).ClickAsync();
+        var domains = page.GetByRole(AriaRole.Region, new() { Name = "Domains" });
+        await Expect(domains.GetByRole(AriaRole.Link)).ToHaveAttributeAsync("href", "https://shop.test");
+        await Expect(domains).ToContainTextAsync("internal CA");
+
         var body = JsonSerializer.Serialize(new TrafficDto { Services = [.. Enumerable.Range(1, 50).Select(Service)] }, TrafficJson.Wire.TrafficDto);
         await page.RouteAsync("**/swarmnet/v1/traffic", route => route.FulfillAsync(new() { Body = body }));
-        await page.GotoAsync(new Uri(new Uri(page.Url), "traffic").ToString());
-
+        await page.GetByRole(AriaRole.Link, new() { Name = "Traffic" }).ClickAsync();
         var graph = page.GetByRole(AriaRole.Region, new() { Name = "Call graph" });
         await Expect(graph.GetByRole(AriaRole.Link)).ToHaveCountAsync(50);
-        await page.ScreenshotAsync(new() { Path = "/tmp/M-shot1.png" });
         Assert.That(await graph.EvaluateAsync<int>("""
             graph => {
                 const all = [...graph.querySelectorAll('li, text')].map(one => one.getBoundingClientRect());
@@ -35,11 +42,9 @@ internal sealed class TrafficPageTests
         await page.Keyboard.PressAsync("Tab");
         await Expect(page.Locator(":focus")).ToHaveAccessibleNameAsync(
             new Regex("^app1. From Gateway: 10 requests per second, 0% errors, P95 12 ms. Calls app9"));
-        await page.ScreenshotAsync(new() { Path = "/tmp/M-shot2.png" });
         await page.GetByRole(AriaRole.Searchbox).FillAsync("app7");
         await Expect(page.GetByRole(AriaRole.Table, new() { Name = "Calls" }).GetByRole(AriaRole.Row).Nth(1))
             .ToHaveTextAsync(new Regex(@"app7\s*Gateway\s*70\s*10%"));
-        await page.ScreenshotAsync(new() { Path = "/tmp/M-shot3.png" });
         await browser.CloseAllAsync();
     }
 

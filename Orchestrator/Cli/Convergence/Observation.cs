@@ -50,7 +50,8 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
 
     /// <summary><see cref="UpdateMessage"/> has the progress or the result of the canary analysis.</summary>
     public bool IsAnalyzed =>
-        UpdateState == "updating" && UpdateMessage.StartsWith("canary ", StringComparison.Ordinal);
+        (UpdateState == "updating" && UpdateMessage.StartsWith("canary ", StringComparison.Ordinal))
+        || UpdateMessage.StartsWith("update completed: canary ", StringComparison.Ordinal);
 
     public bool IsJob => Kind is ServiceKind.ReplicatedJob or ServiceKind.GlobalJob;
 

@@ -32,7 +32,8 @@ internal static class ProgressLines
             lines.Add(service.UpdateMessage);
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);
         lines.AddRange(slots.Select(slot => Line(slot, width, style)));
-        if (progress.Leaving > 0 && progress.Done >= progress.Total)
+        // An old task may stay beside its canary.
+        if (progress.Leaving > 0 && progress.Done >= progress.Total && !service.IsAnalyzed && !service.IsCanary)
             lines.Add($"still stopping: {progress.Leaving} {(progress.Leaving == 1 ? "task" : "tasks")}");
         if (Closing(service, progress, verdict) is { } closing)
             lines.Add(closing);

@@ -47,19 +47,11 @@ internal static class RouteLogsCommand
         var tail = run.Text("--tail") is { } count ? run.Read("--tail", count, ParseTail) : since is null ? "100" : All;
         var query = new AccessLogQuery(
             run.Arguments is [var service] ? service : null, run.IsOn("--follow"), tail, since, run.Text("--status"));
-        try
+        await foreach (var document in run.Api.StreamAccessLogAsync(query, ct))
         {
-            await foreach (var document in run.Api.StreamAccessLogAsync(query, ct))
-            {
-                Print(run, document);
-                if (query.Follow)
-                    await run.Out.FlushAsync(ct);
-            }
-        }
-        catch (HttpIOException)
-        {
-            throw new CliException(ExitCode.Unreachable, $"lost the connection to {run.Address}", null,
-                "Run the command again with --since to continue.");
+            Print(run, document);
+            if (query.Follow)
+                await run.Out.FlushAsync(ct);
         }
         return ExitCode.Ok;
     }

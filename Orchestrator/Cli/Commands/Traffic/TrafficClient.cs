@@ -23,7 +23,20 @@ internal static class TrafficClient
                 ("tail", query.Tail), ("since", query.Since), ("status", query.Status)),
             ct);
         using var lines = new StreamReader(stream);
-        while (await lines.ReadLineAsync(ct) is { } line)
+        while (await ReadLineAsync(lines, ct) is { } line)
             yield return new(JsonNode.Parse(line)!, TrafficJson.Wire.AccessLogLineDto);
+    }
+
+    private static async Task<string?> ReadLineAsync(StreamReader lines, CancellationToken ct)
+    {
+        try
+        {
+            return await lines.ReadLineAsync(ct);
+        }
+        catch (Exception e) when (e is IOException or HttpRequestException)
+        {
+            throw new CliException(ExitCode.Unreachable, "the connection was lost while reading the access log", null,
+                "To continue, run the command again with --since.");
+        }
     }
 }
