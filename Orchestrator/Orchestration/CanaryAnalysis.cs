@@ -60,7 +60,9 @@ internal static class CanaryAnalysis
             case CanaryStep.RollBack or CanaryStep.Pause:
                 return Becomes(status with
                 {
-                    State = UpdateState.Paused, HasFailed = true, Message = $"canary not promoted: {text}",
+                    State = UpdateState.Paused, HasFailed = true,
+                    Message = $"canary not promoted: {text}; to continue: swarmnet service promote "
+                        + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}",
                 });
             default:
                 var message = $"canary analysis: {text}";

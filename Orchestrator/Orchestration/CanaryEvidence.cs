@@ -27,7 +27,8 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
     public int MissingNodes { get; init; }
 
     /// <summary>The last totals of each node. The first ones only set the baseline: revisions can be reused.</summary>
-    private ImmutableDictionary<NodeId, Reading> Readings { get; init; } = ImmutableDictionary<NodeId, Reading>.Empty;
+    private ImmutableDictionary<NodeId, NodeTotals> Readings { get; init; } =
+        ImmutableDictionary<NodeId, NodeTotals>.Empty;
 
     /// <param name="tasks">the service's tasks that are meant to run</param>
     /// <param name="poll">one report for each node</param>
@@ -42,7 +43,7 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
         var (canary, old, readings) = (default(AttemptTally), default(AttemptTally), Readings.ToBuilder());
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
-            var now = new Reading(traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
+            var now = new NodeTotals(traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
             var before = Readings.GetValueOrDefault(node, now);
             canary = canary.Plus(now.Since(before, revision));
             old = old.Plus(now.Since(before, oldRevision));
@@ -63,9 +64,9 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
         };
     }
 
-    private sealed record Reading(DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
+    private sealed record NodeTotals(DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
     {
-        public AttemptTally Since(Reading before, ulong? revision) =>
+        public AttemptTally Since(NodeTotals before, ulong? revision) =>
             Of(revision).Since(before.Epoch == Epoch ? before.Of(revision) : default);
 
         private AttemptTally Of(ulong? revision) =>

@@ -60,10 +60,6 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
             : $"service {service.Name}: {verdict.Message}";
         var next = verdict.Kind switch
         {
-            VerdictKind.RolledBack when verdict.Message.Contains("canary rolled back", StringComparison.Ordinal) =>
-                $"See the requests that failed or were retried: swarmnet route logs {service.Name}",
-            VerdictKind.Paused when verdict.Message.Contains("canary not promoted", StringComparison.Ordinal) =>
-                $"Continue: swarmnet service promote {service.Name}\nRoll back: swarmnet service abort {service.Name}",
             VerdictKind.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
             VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}",
             _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
