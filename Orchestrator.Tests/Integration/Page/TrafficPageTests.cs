@@ -13,7 +13,12 @@ internal sealed class TrafficPageTests
     public async Task Domains_are_links_and_the_graph_of_fifty_services_is_readable_with_the_keyboard()
     {
         await using var browser = await PageBrowser.StartAsync();
-        await using var daemon = await DaemonProcess.StartAsync(new DaemonSetup { MoreArguments = ["--ui-addr", "127.0.0.1:0"] });
+        await using var daemon = await DaemonProcess.StartAsync(new DaemonSetup
+        {
+            // With these capabilities, a domain would start a proxy and take ports 80 and 443 of this machine.
+            Prefix = Environment.IsPrivilegedProcess ? ["setpriv", "--bounding-set=-net_admin,-sys_admin"] : [],
+            MoreArguments = ["--ui-addr", "127.0.0.1:0"],
+        });
         await daemon.InitAsync();
         var page = await browser.OpenAsync(daemon, "--read-only");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Events" })).ToBeVisibleAsync();
