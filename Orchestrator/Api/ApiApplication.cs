@@ -28,6 +28,7 @@ using Orchestrator.Api.Services;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
+using Orchestrator.Api.Traffic;
 using Orchestrator.Api.Users;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Api.Webhooks;
@@ -96,6 +97,7 @@ public static class ApiApplication
         new RevisionEndpoints(context).Map(app);
         new LogEndpoints(context).Map(app);
         new UsageEndpoint(context).Map(app);
+        new TrafficEndpoints(context).Map(app);
         new EventEndpoints(context).Map(app);
         new WatchEndpoint(context).Map(app);
         new WebUiTokenEndpoints(context).Map(app);

@@ -55,19 +55,30 @@ internal static partial class ProxyProgram
             [.. options.Listeners.Select(listener => (listener.Kind, ProxySockets.Bind(listener)))];
         await using var server = new ProxyServer(listeners, state, new ProxyLimits(), time);
         var log = OpenAccessLog(options, time);
-        if (options.User is { } user && (SetGroups(0, 0) != 0 || SetGroupId(user) != 0 || SetUserId(user) != 0))
-            throw new IOException($"cannot change to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
+        if (options.User is { } user)
+            DropPrivileges(user);
         await server.StartAsync(log);
         if (options.Detaches)
             ShimProcess.Silence();
 
         using var ended = new CancellationTokenSource();
-        Task[] loops = [control.RunAsync(server.Respond, time, ended.Token), .. log is null ? [] : new[] { log.RunAsync() }];
+        List<Task> loops = [control.RunAsync(server.Respond, time, ended.Token)];
+        if (log is not null)
+            loops.Add(log.RunAsync());
         await Task.WhenAny([terminated.Task, .. loops]);
         await server.DrainAsync();
         await ended.CancelAsync();
         log?.Complete();
         await Task.WhenAll(loops);
+    }
+
+    private static void DropPrivileges(uint user)
+    {
+        if (SetGroups(0, 0) != 0 || SetGroupId(user) != 0 || SetUserId(user) != 0)
+            throw new IOException($"cannot change to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
+
+        // .NET loads no certificate without a home directory, and this user has no account that would name one.
+        Environment.SetEnvironmentVariable("HOME", "/nonexistent");
     }
 
     /// <returns>null if there is to be no log, or if the disk refuses it: requests matter more</returns>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
 using Orchestrator.Api.Images;
 using Orchestrator.Certificates;
+using Orchestrator.Api.Traffic;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
@@ -75,6 +76,8 @@ internal sealed class LeaderLoops
             _store, _proposer, _context.Time, _context.Logging.CreateLogger<CaRotationLoop>()).RunAsync);
         loops.Start("ca expiry", new CaExpiryLoop(
             _store, _proposer, _context.Time, _context.Ids, _context.Logging.CreateLogger<CaExpiryLoop>()).RunAsync);
+        loops.Start("canaries", new CanaryLoop(
+            _store, _proposer, streams, _context.Time, _context.Logging.CreateLogger<CanaryLoop>()).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);

@@ -16,6 +16,7 @@ using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Commands.Swarm;
 using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Commands.Tokens;
+using Orchestrator.Cli.Commands.Traffic;
 using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Commands.Webhooks;
 using Orchestrator.Cli.Completion;
@@ -108,7 +109,11 @@ internal static class Catalog
             },
             new("route", "Inspect the domains of services", CommandTopic.Resource)
             {
-                Children = [new("ls", "List routes") { Aliases = ["list"], Build = RouteListCommand.Build }],
+                Children =
+                [
+                    new("ls", "List routes") { Aliases = ["list"], Build = RouteListCommand.Build },
+                    new("logs", "Show the access log of all nodes") { Build = RouteLogsCommand.Build },
+                ],
             },
             new("gateway", "Manage the gateway's settings", CommandTopic.Resource)
             {

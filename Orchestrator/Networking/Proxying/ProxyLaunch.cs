@@ -13,14 +13,14 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
     internal const int User = 65529;
 
     /// <summary>One collector with a 16 MB nursery, and no spinning of idle threads.</summary>
-    private static readonly (string Name, string Value)[] Settings =
+    internal static readonly (string Name, string Value)[] RuntimeSettings =
     [
         ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "1000000"),
         ("DOTNET_GCgen0MaxBudget", "1000000"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
         ("DOTNET_TieredPGO", "0"), ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
     ];
 
-    internal DetachedProgram Program => new(Binary, Arguments, Settings);
+    internal DetachedProgram Program => new(Binary, Arguments, RuntimeSettings);
 
     internal static ProxyLaunch Of(NodeNetworkSettings settings, string router)
     {

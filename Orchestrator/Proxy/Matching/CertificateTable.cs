@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Model;
 
@@ -63,7 +62,7 @@ internal sealed class CertificateTable
                     X509Certificate2.CreateFromPem(Certificate.Chain, Certificate.PrivateKey), chain, offline: true,
                     SslCertificateTrust.CreateForX509Collection([]));
             }
-            catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
+            catch (Exception e) when (e is not OutOfMemoryException)
             {
                 Problem = $"cannot load the {Certificate}: {e.Message}";
                 return null;
