@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Microsoft.AspNetCore.Http;
 using Orchestrator.Model;
 using Orchestrator.Proxy.Connections;
 using static Orchestrator.Tests.Proxy.ProxyRig;
@@ -89,7 +90,7 @@ internal sealed class GatewayAccessTests
     public async Task A_sticky_cookie_keeps_a_browser_on_its_task_until_that_leaves()
     {
         await using var rig = await StartAsync();
-        ProxyTask[] tasks = [(await rig.TaskAsync("a")).Spec, (await rig.TaskAsync("b")).Spec, (await rig.TaskAsync("c")).Spec];
+        ProxyTask[] tasks = [await StartTaskAsync("a"), await StartTaskAsync("b"), await StartTaskAsync("c")];
         var policy = new GatewayPolicy { StickyCookie = "task" };
         rig.Apply(Service("shop", tasks).With(policy));
         using var first = await rig.ResponseAsync();
@@ -101,8 +102,15 @@ internal sealed class GatewayAccessTests
             using var again = await rig.ResponseAsync(headers: header);
             Assert.That((await again.Content.ReadAsStringAsync(), again.Headers.Contains("Set-Cookie")), Is.EqualTo((name, false)));
         }
+        Assert.That(await rig.SendAsync("/error", headers: header), Is.EqualTo($"500 {name}"), "an error does not move the session");
         rig.Apply(Service("shop", tasks.Where(task => task.Name != name)).With(policy));
         using var moved = await rig.ResponseAsync(headers: header);
         Assert.That(moved.Headers.GetValues("Set-Cookie").Single(), Is.Not.EqualTo(cookie));
+
+        async Task<ProxyTask> StartTaskAsync(string task) => (await rig.TaskAsync(task, http =>
+        {
+            http.Response.StatusCode = http.Request.Path == "/error" ? 500 : 200;
+            return http.Response.WriteAsync(task);
+        })).Spec;
     }
 }

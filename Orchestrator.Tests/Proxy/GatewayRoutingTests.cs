@@ -1,5 +1,8 @@
+using System.Net;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Orchestrator.Model;
 using Orchestrator.Proxy;
+using Orchestrator.Tests.Builders;
 using static Orchestrator.Tests.Proxy.ProxyRig;
 
 namespace Orchestrator.Tests.Proxy;
@@ -77,7 +80,7 @@ internal sealed class GatewayRoutingTests
         foreach (var host in new[] { Host, "www.shop.test", "locked.test" })
             Assert.That(await rig.SendAsync($"http://{host}{Challenge}a-B_9"), Is.EqualTo("200 a-B_9.thumb"));
         Assert.That(await rig.SendAsync($"http://own.test{Challenge}token"), Is.EqualTo("200 shop.1"));
-        Assert.That(await rig.RawGetAsync($"{Challenge}<script>"), Does.Not.Contain("thumb"));
+        Assert.That(await rig.RawGetAsync($"{Challenge}<script>"), Does.StartWith("HTTP/1.1 308"));
 
         async Task<string> LocationAsync(string url)
         {
@@ -127,15 +130,31 @@ internal sealed class GatewayRoutingTests
         Assert.That(await rig.RawGetAsync("/"), Does.StartWith("HTTP/1.1 503").And.Contain("X-Frame-Options: DENY"));
     }
 
+    [TestCase(HttpProtocols.Http1, "1.1")]
+    [TestCase(HttpProtocols.Http2, "2.0")]
+    public async Task A_connection_whose_port_has_left_the_mesh_is_served_once_more_and_closed(
+        HttpProtocols protocol, string version)
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.TaskAsync("api.1", null, protocol, new(IPAddress.Parse("127.0.0.9"), rig.PortOf(ListenerKind.Mesh)));
+        (rig.Client.DefaultRequestVersion, rig.Client.DefaultVersionPolicy) = (new Version(version), HttpVersionPolicy.RequestVersionExact);
+        var service = rig.InMesh(Service("api", task.Spec));
+        rig.Apply(service);
+        await rig.Client.GetStringAsync("http://mesh/");
+        Assert.That(rig.Report.Connections, Is.EqualTo(1));
+        rig.Apply(service.With(http => http with { MeshPorts = [] }));
+        Assert.That(await rig.Client.GetStringAsync("http://mesh/"), Is.EqualTo("api.1"));
+        await Eventually.True("no connection", () => rig.Report.Connections == 0);
+    }
+
     [Test]
     public async Task A_mesh_call_is_routed_by_its_destination_and_checked_against_the_allow_list()
     {
         await using var rig = await StartAsync();
         var port = rig.PortOf(ListenerKind.Mesh);
-        var task = await rig.TaskAsync("api.1", at: new(System.Net.IPAddress.Parse("127.0.0.9"), port));
-        var api = Service("api", task.Spec with { HttpPort = 0 }) with
+        var task = await rig.TaskAsync("api.1", at: new(IPAddress.Parse("127.0.0.9"), port));
+        var api = rig.InMesh(Service("api", task.Spec with { HttpPort = 0 })) with
         {
-            VirtualAddresses = ["127.0.0.1"],
             Policy = new NetworkPolicy
             {
                 RestrictsCallers = true,

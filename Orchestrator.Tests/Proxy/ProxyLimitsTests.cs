@@ -123,6 +123,7 @@ internal sealed class ProxyLimitsTests
         await using var three = await rig.ConnectAsync(from: "127.0.0.2");
         await Eventually.True("three connections", () => rig.Report.Connections == 3);
         Assert.That(await rig.RawAsync("", from: "127.0.0.3"), Is.Empty);
+        Assert.That(await rig.SendAsync("http://mesh/"), Is.EqualTo("503 no task is ready"), "the mesh counts on its own");
     }
 
     [Test]

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Text;
 using Microsoft.AspNetCore.Http;
@@ -73,9 +74,7 @@ internal sealed class ProxyProtocolsTests
     public async Task The_response_of_a_task_that_refuses_an_upload_and_closes_reaches_the_client()
     {
         await using var rig = await StartAsync();
-        using var listener = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        rig.Apply(Service("shop", TaskAt("shop.1", ((IPEndPoint)listener.LocalEndpoint).Port)));
+        using var listener = rig.ServeRaw();
         var upload = rig.SendAsync("/", "POST", new string('x', 20_000_000));
         using (var connection = await listener.AcceptSocketAsync())
         {
@@ -86,13 +85,74 @@ internal sealed class ProxyProtocolsTests
     }
 
     [Test]
-    public async Task An_event_stream_sends_its_headers_at_once_and_may_be_idle()
+    public async Task A_client_that_expects_a_100_response_gets_it()
+    {
+        await using var rig = await StartAsync();
+        var task = await rig.ServeAsync(http => http.Request.Body.CopyToAsync(http.Response.Body));
+        await using var client = await rig.ConnectAsync();
+        await client.WriteAsync("PUT / HTTP/1.1\r\nHost: shop.test\r\nExpect: 100-continue\r\nContent-Length: 4\r\nConnection: close\r\n\r\n"u8.ToArray());
+        using var response = new StreamReader(client);
+        Assert.That(await response.ReadLineAsync().WaitAsync(Eventually.Patience), Is.EqualTo("HTTP/1.1 100 Continue"));
+        await client.WriteAsync("data"u8.ToArray());
+        Assert.That(await response.ReadToEndAsync(), Does.Contain("200 OK").And.Contain("data"));
+        Assert.That(task.Headers, Does.Not.ContainKey("Expect"));
+    }
+
+    [TestCase("DELETE", "204 No Content\r\nContent-Length: 7")]
+    [TestCase("GET", "304 Not Modified\r\nContent-Length: 7")]
+    [TestCase("HEAD", "200 OK\r\nContent-Length: 7")]
+    [TestCase("HEAD", "200 OK\r\nTransfer-Encoding: chunked")]
+    public async Task A_response_without_a_body_keeps_its_status(string method, string head)
+    {
+        await using var rig = await StartAsync();
+        using var listener = rig.ServeRaw();
+        var response = rig.SendAsync("/", method);
+        using var connection = await listener.AcceptSocketAsync();
+        await connection.ReceiveAsync(new byte[4096]);
+        await connection.SendAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {head}\r\n\r\n"));
+        Assert.That(await response, Is.EqualTo(head[..3]));
+    }
+
+    [Test]
+    public async Task A_stream_that_the_task_refuses_is_refused_to_the_caller_whose_library_retries_it()
+    {
+        await using var rig = await StartAsync();
+        using var listener = rig.ServeRaw();
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/Echo/Call")
+        {
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent([1]) { Headers = { ContentType = new("application/grpc") } },
+        };
+        var call = rig.Client.SendAsync(request);
+        await using var task = new NetworkStream(await listener.AcceptSocketAsync(), ownsSocket: true);
+        await task.ReadExactlyAsync(new byte[24]);
+        await task.WriteAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 0, 0 }); // SETTINGS
+
+        // Refuses the first stream that has data, and responds to the next one.
+        for (var (frame, streams) = (new byte[9], 0); streams < 2;)
+        {
+            await task.ReadExactlyAsync(frame).AsTask().WaitAsync(Eventually.Patience);
+            await task.ReadExactlyAsync(new byte[(frame[1] << 8) | frame[2]]);
+            if (frame is [_, _, 1, 0, ..])
+                await task.WriteAsync(streams++ == 0
+                    ? (byte[])[0, 0, 4, 3, 0, .. frame[5..], 0, 0, 0, 7]
+                    : [0, 0, 1, 1, 5, .. frame[5..], 0x88]);
+        }
+        using var response = await call;
+        Assert.That(response.StatusCode, Is.EqualTo(HttpStatusCode.OK));
+        Assert.That(rig.Report.Attempts.Sum(counters => counters.Failures), Is.Zero);
+    }
+
+    [TestCase("text/event-stream")]
+    [TestCase("application/x-ndjson")]
+    public async Task A_stream_sends_its_headers_at_once_and_may_be_idle(string type)
     {
         await using var rig = await StartAsync();
         var next = new TaskCompletionSource();
         await rig.ServeAsync(async http =>
         {
-            http.Response.ContentType = "text/event-stream; charset=utf-8";
+            http.Response.ContentType = type;
             await http.Response.Body.FlushAsync();
             await next.Task;
             await http.Response.WriteAsync("data: 1\n\n");
@@ -138,7 +198,7 @@ internal sealed class ProxyProtocolsTests
             HttpProtocols.Http2, new IPEndPoint(IPAddress.Parse("127.0.0.9"), rig.PortOf(ListenerKind.Mesh)));
         rig.Apply(new ProxyConfig
         {
-            Services = [Service("shop", task.Spec) with { VirtualAddresses = ["127.0.0.1"] }], Certificates = [Certificate(Host)],
+            Services = [rig.InMesh(Service("shop", task.Spec))], Certificates = [Certificate(Host)],
         });
         var body = new Pipe();
         using var request = Streaming($"{origin}/Echo/Chat", "2.0", body, "application/grpc+proto");

@@ -109,6 +109,19 @@ internal sealed class ProxyRig : IAsyncDisposable
         return task;
     }
 
+    /// <summary>A task behind <see cref="Host"/> whose bytes the test reads and writes.</summary>
+    public TcpListener ServeRaw()
+    {
+        var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        Apply(Service("shop", TaskAt("shop.1", ((IPEndPoint)listener.LocalEndpoint).Port)));
+        return listener;
+    }
+
+    /// <summary>Without NAT, the mesh listener's own address is the original destination.</summary>
+    public ProxyService InMesh(ProxyService service) =>
+        service.With(http => http with { MeshPorts = [_ports[ListenerKind.Mesh]] }) with { VirtualAddresses = ["127.0.0.1"] };
+
     public HttpClient NewClient()
     {
         var handler = new SocketsHttpHandler

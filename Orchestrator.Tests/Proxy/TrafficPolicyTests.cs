@@ -63,9 +63,7 @@ internal sealed class TrafficPolicyTests
     public async Task A_POST_without_a_body_is_sent_once_when_a_reused_connection_closes()
     {
         await using var rig = await StartAsync();
-        using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
-        listener.Start();
-        rig.Apply(Service("shop", TaskAt("shop.1", ((System.Net.IPEndPoint)listener.LocalEndpoint).Port)));
+        using var listener = rig.ServeRaw();
         var post = rig.RawAsync($"POST / HTTP/1.1\r\nHost: {Host}\r\nConnection: close\r\n\r\n");
         using (var connection = await listener.AcceptSocketAsync())
             Assert.That(await connection.ReceiveAsync(new byte[4096]), Is.Positive);
@@ -195,8 +193,11 @@ internal sealed class TrafficPolicyTests
         rig.Apply(Service("shop", old.Spec, canary.Spec with { Revision = 2 })
             .With(http => http with { Split = new TrafficSplit { Revision = 2, Percent = 50 } }));
         Assert.That(await SendManyAsync(rig, 50), Is.All.EqualTo("200 old"));
-        await Eventually.True("the attempts", () => rig.Report.Attempts.OrderBy(counters => counters.Revision).ToArray()
-            is [{ Attempts: 50, Failures: 0 }, { Attempts: 5, Failures: 5 }]);
+        rig.Time.Advance(TimeSpan.FromSeconds(2));
+        await SendManyAsync(rig, 50);
+        Assert.That(
+            rig.Report.Attempts.Select(counters => $"revision {counters.Revision}: {counters.Failures} of {counters.Attempts}"),
+            Is.EquivalentTo(new[] { "revision 1: 0 of 94", "revision 2: 6 of 6" }), "first attempts, with a trial after 2 s");
     }
 
     [Test]

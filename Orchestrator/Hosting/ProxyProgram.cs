@@ -25,6 +25,9 @@ internal static partial class ProxyProgram
             {
                 ShimProcess.Detach();
                 _ = Native.Signal(SignalTerm, DefaultAction);
+
+                // The daemon is protected from the OOM killer. The proxy restarts sooner than a task would.
+                await File.WriteAllTextAsync("/proc/self/oom_score_adj", "0");
             }
             await ServeAsync(options, TimeProvider.System);
             return 0;

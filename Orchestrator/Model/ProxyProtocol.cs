@@ -172,7 +172,7 @@ public sealed record RequestCounters
     [Key(6)] public long Limited { get; init; }
 }
 
-/// <summary>Attempts on the tasks of one revision. Retries do not hide failures here.</summary>
+/// <summary>First attempts on the tasks of one revision. Retries do not hide failures here.</summary>
 [MessagePackObject]
 public sealed record AttemptCounters
 {
@@ -183,7 +183,10 @@ public sealed record AttemptCounters
 
     [Key(2)] public long Attempts { get; init; }
 
-    /// <summary>Status 5xx, a gRPC server error, a timeout or a failed connection.</summary>
+    /// <summary>
+    /// Status 5xx, a gRPC server error, a timeout, a failed connection, or a client that gave up waiting. A response
+    /// that fails midway is added here later than to <see cref="Attempts"/>.
+    /// </summary>
     [Key(3)] public long Failures { get; init; }
 }
 

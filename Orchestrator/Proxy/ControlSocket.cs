@@ -31,8 +31,12 @@ internal sealed class ControlSocket : IDisposable
             {
                 await using var stream = new NetworkStream(await _socket.AcceptAsync(ct), ownsSocket: true);
                 using var limit = new CancellationTokenSource(Limit, time);
-                if (await FrameStream.ReadFrameAsync<ProxyRequest>(stream, ProxyFiles.MaxFrameBytes, limit.Token)
-                    is { } request)
+                var request = await FrameStream.ReadFrameAsync<ProxyRequest>(
+                    stream, ProxyFiles.MaxFrameBytes, limit.Token);
+
+                // Socket completions run on the threads that poll all sockets, which a large table would stall.
+                await Task.Yield();
+                if (request is not null)
                     await FrameStream.WriteFrameAsync(stream, respond(request), limit.Token);
             }
             catch (SocketException)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Model;
@@ -100,6 +101,10 @@ internal sealed class Exchange
         (Upstream, Route, Caller, Backend, User, Error) = (null, null, null, null, null, null);
         (Attempts, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
     }
+
+    /// <summary>Announces the end of the connection: by <c>Connection: close</c>, or by a GOAWAY frame.</summary>
+    public void CloseAfterResponse() =>
+        _http.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
 
     /// <summary>Records the response's status, and adds the route's headers.</summary>
     public void Respond(int status)

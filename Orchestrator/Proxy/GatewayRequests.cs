@@ -26,9 +26,11 @@ internal static class GatewayRequests
         var headers = exchange.Http.Request.Headers;
         var host = HostTable<PathTable>.NameOf(headers.Host.ToString());
         var target = exchange.Target;
-        var isChallenge = target.StartsWith(ChallengePath, StringComparison.Ordinal);
-        if (isChallenge && ChallengeResponse(table, host, target[ChallengePath.Length..]) is { } response)
-            return response;
+        var token = ChallengeToken(target);
+
+        // The response depends only on the account key, so every node can give it for any order.
+        if (!token.IsEmpty && table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
+            return new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}");
         var (route, hasDotSegment) = table.Match(host, target);
         if (route is null)
             return hasDotSegment ? LocalReply.DotSegment : LocalReply.NoRoute;
@@ -36,8 +38,10 @@ internal static class GatewayRequests
         if (table.TrustedProxies.Contains(exchange.Connection.Peer.Address))
             TrustProxy(exchange, headers, table.TrustedProxies);
 
-        // A task may answer the challenges of a name whose certificate it obtains itself.
-        var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None && !isChallenge;
+        // A task may answer the challenges of a name whose certificate it obtains itself. A browser must never be
+        // asked for a password without TLS.
+        var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None
+            && (token.IsEmpty || route.Logins is not null);
         if (route.Spec.RedirectTo.Length > 0)
             return LocalReply.Redirect(
                 $"{(wantsHttps || exchange.IsHttps ? "https" : "http")}://{route.Spec.RedirectTo}{target}");
@@ -50,12 +54,12 @@ internal static class GatewayRequests
         return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
     }
 
-    /// <summary>The response depends only on the account key, so every node can give it for any order.</summary>
-    private static LocalReply? ChallengeResponse(ProxyTable table, ReadOnlySpan<char> host, string token) =>
-        table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true }
-        && token.Length is > 0 and <= 256 && !token.AsSpan().ContainsAnyExcept(TokenCharacters)
-            ? new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}")
-            : null;
+    /// <returns>empty unless the target is that of an HTTP-01 challenge</returns>
+    private static ReadOnlySpan<char> ChallengeToken(string target) =>
+        target.StartsWith(ChallengePath, StringComparison.Ordinal)
+        && target.AsSpan(ChallengePath.Length) is { Length: <= 256 } token && !token.ContainsAnyExcept(TokenCharacters)
+            ? token
+            : [];
 
     /// <summary>The client is the last address that a trusted proxy added; earlier ones may be forged.</summary>
     private static void TrustProxy(Exchange exchange, IHeaderDictionary headers, AddressRanges trusted)

@@ -9,10 +9,14 @@ internal static class MeshRequests
     /// <returns>null if the request is to be forwarded</returns>
     public static LocalReply? Admit(Exchange exchange, ProxyTable table)
     {
-        // The port is not checked: a connection stays here after its port has left the mesh.
         var destination = exchange.Connection.Destination!;
-        if (table.ByVirtualAddress.GetValueOrDefault(destination.Address) is not { } upstream)
-            return LocalReply.NoTask with { Closes = true };
+        var upstream = table.ByVirtualAddress.GetValueOrDefault(destination.Address);
+
+        // A connection stays here after its port has left the mesh, until the caller is made to reconnect.
+        if (upstream?.Service.Http.MeshPorts.Contains(destination.Port) != true)
+            exchange.CloseAfterResponse();
+        if (upstream is null)
+            return LocalReply.NoTask;
         var caller = table.Callers.GetValueOrDefault(exchange.Client.Address);
         (exchange.Upstream, exchange.Caller) = (upstream, caller);
 

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
@@ -28,7 +27,7 @@ internal sealed class ProxyApplication(
     {
         context.Connection.EndPending();
         if (state.IsDraining)
-            context.Http.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
+            context.CloseAfterResponse();
         var table = state.Table;
         var reply = RequestValidation.Check(context) ?? (context.Connection.Kind == ListenerKind.Mesh
             ? MeshRequests.Admit(context, table)

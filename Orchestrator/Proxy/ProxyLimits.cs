@@ -6,7 +6,9 @@ internal sealed record ProxyLimits
     public const int RequestLineBytes = 32 * 1024;
     public const int HeaderBytes = 64 * 1024;
     public const int HeaderCount = 200;
+    public const int StreamsPerConnection = 1000;
 
+    /// <summary>Like the next two, for the gateway and the mesh each.</summary>
     public int Connections { get; init; } = 32768;
 
     /// <summary>Of one IPv4 address or IPv6 /64 prefix, unless it is a trusted proxy.</summary>

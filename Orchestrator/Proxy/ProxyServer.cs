@@ -26,7 +26,10 @@ internal sealed class ProxyServer : IAsyncDisposable
     private readonly ProxyState _state;
     private readonly ProxyLimits _limits;
     private readonly TimeProvider _time;
-    private readonly ConnectionAdmission _admission;
+
+    /// <summary>Separate, so that outside clients cannot use up the connections of the mesh.</summary>
+    private readonly ConnectionAdmission _gateway;
+    private readonly ConnectionAdmission _mesh;
     private readonly WebApplication _services;
     private readonly IServer _server;
 
@@ -36,7 +39,7 @@ internal sealed class ProxyServer : IAsyncDisposable
         TimeProvider time)
     {
         (_listeners, _state, _limits, _time) = (listeners, state, limits, time);
-        _admission = new ConnectionAdmission(state, limits, time);
+        (_gateway, _mesh) = (new(state, limits, time), new(state, limits, time));
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
         builder.Services.Configure<SocketTransportOptions>(transport =>
@@ -61,7 +64,7 @@ internal sealed class ProxyServer : IAsyncDisposable
     {
         if (request.Config is { } config)
             _state.Apply(config);
-        return _state.Report(request.WantsTraffic) with { Connections = _admission.Count };
+        return _state.Report(request.WantsTraffic) with { Connections = _gateway.Count + _mesh.Count };
     }
 
     /// <summary>Stops listening, and completes when all connections have closed or the drain time is over.</summary>
@@ -91,6 +94,8 @@ internal sealed class ProxyServer : IAsyncDisposable
         limits.MaxRequestLineSize = ProxyLimits.RequestLineBytes;
         limits.MaxRequestHeadersTotalSize = limits.Http2.MaxRequestHeaderFieldSize = ProxyLimits.HeaderBytes;
         limits.MaxRequestHeaderCount = ProxyLimits.HeaderCount;
+        limits.Http2.MaxStreamsPerConnection = ProxyLimits.StreamsPerConnection;
+        limits.Http2.InitialConnectionWindowSize = 8 * limits.Http2.InitialStreamWindowSize; // for stalled uploads
         limits.RequestHeadersTimeout = _limits.HeadersTimeout;
         limits.KeepAliveTimeout = _limits.KeepAliveTimeout;
         limits.MinRequestBodyDataRate = null; // RequestDeadline limits idle time instead, which suits streams too
@@ -99,7 +104,8 @@ internal sealed class ProxyServer : IAsyncDisposable
             kestrel.Listen((IPEndPoint)socket.LocalEndPoint!, listen =>
             {
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
-                listen.Use(next => connection => _admission.RunAsync(connection, kind, next));
+                var admission = kind == ListenerKind.Mesh ? _mesh : _gateway;
+                listen.Use(next => connection => admission.RunAsync(connection, kind, next));
                 if (kind == ListenerKind.Https)
                     listen.UseHttps(new TlsHandshakeCallbackOptions
                     {

@@ -89,7 +89,8 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
 
     /// <summary>Consumes a PROXY protocol header, and detects HTTP/2 without TLS.</summary>
     /// <returns>false if the connection is to be closed</returns>
-    private async Task<bool> TryReadPreambleAsync(ConnectionContext connection, ClientConnection client, bool isBalancer)
+    private async Task<bool> TryReadPreambleAsync(
+        ConnectionContext connection, ClientConnection client, bool isBalancer)
     {
         var input = connection.Transport.Input;
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();

@@ -4,7 +4,7 @@ using Orchestrator.Model;
 
 namespace Orchestrator.Proxy.Matching;
 
-/// <summary>Certificates by server name. Each is loaded for its first handshake, and kept while it is unchanged.</summary>
+/// <summary>Certificates by server name. Each is loaded at its first handshake, and kept until it changes.</summary>
 internal sealed class CertificateTable
 {
     private readonly Dictionary<(string Chain, string Key), Entry> _entries = [];

@@ -55,8 +55,8 @@ internal sealed class ProxyTable
         var upstreams = new Dictionary<ServiceId, Upstream>(config.Services.Length);
         foreach (var service in config.Services)
         {
-            var upstream = upstreams[service.Id] = Upstreams.GetValueOrDefault(service.Id) ?? new Upstream(service, time);
-            upstream.Update(service, source);
+            upstreams[service.Id] = Upstreams.GetValueOrDefault(service.Id) ?? new Upstream(service, time);
+            upstreams[service.Id].Update(service, source);
         }
         return new ProxyTable(config, upstreams, Certificates);
     }

@@ -37,10 +37,12 @@ internal sealed class UpstreamCounters(ServiceId service)
             Interlocked.Increment(ref counts.Limited);
     }
 
-    public void CountAttempt(ulong revision, bool hasFailed)
+    /// <param name="isNew">false if the attempt was counted as a success before</param>
+    public void CountAttempt(ulong revision, bool isNew, bool hasFailed)
     {
         var counts = OfRevision(revision);
-        Interlocked.Increment(ref counts.Attempts);
+        if (isNew)
+            Interlocked.Increment(ref counts.Attempts);
         if (hasFailed)
             Interlocked.Increment(ref counts.Failures);
     }

@@ -10,11 +10,14 @@ namespace Orchestrator.Proxy.Upstreams;
 /// <param name="Affinity">equal values prefer the same task; null for none</param>
 internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backend>? Tried, ulong? Affinity, long Now);
 
-/// <summary>The ready tasks of a service. Chooses the revision by weight, then the less busy of two random tasks.</summary>
+/// <summary>Ready tasks. Chooses the revision by weight, then the less busy of two random tasks.</summary>
 internal sealed class BackendPool
 {
     /// <summary>Random draws before a scan for an eligible task.</summary>
     private const int Draws = 4;
+
+    /// <summary>The analysis of a canary needs its trial requests as evidence.</summary>
+    private static readonly TimeSpan CanaryEjection = TimeSpan.FromSeconds(2);
 
     private readonly Backend[] _all;
     private readonly Backend[] _canaries = [];
@@ -69,7 +72,9 @@ internal sealed class BackendPool
     {
         if (backend.Breaker.Fail(policy) && (isUnreachable || backend.Breaker.IsEjected
             || _all.Count(other => other.Breaker.IsEjected) < _all.Length / 2))
-            backend.Breaker.Eject(policy, isUnreachable, now);
+            backend.Breaker.Eject(
+                _canaries.Contains(backend) && policy.EjectFor > CanaryEjection ? CanaryEjection : policy.EjectFor,
+                isUnreachable, now);
     }
 
     public IEnumerable<TaskId> Ejected(long now) =>

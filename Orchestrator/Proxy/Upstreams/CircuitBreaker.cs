@@ -40,9 +40,9 @@ internal sealed class CircuitBreaker(long frequency)
     /// <param name="isUnreachable">
     /// a task that does not listen yet is usually starting, so its ejection time doubles from 1 s
     /// </param>
-    public void Eject(HttpPolicy policy, bool isUnreachable, long now)
+    public void Eject(TimeSpan time, bool isUnreachable, long now)
     {
-        var full = (long)(policy.EjectFor.TotalSeconds * frequency);
+        var full = (long)(time.TotalSeconds * frequency);
         if (!isUnreachable)
             _period = full;
         else if (!IsEjected || _period == 0)

@@ -20,6 +20,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     private TimedRequestBody? _body;
     private List<Backend>? _tried;
     private long _startedAt;
+    private bool _isSticky;
+    private bool? _countedAsFailed;
 
     public RequestDeadline Deadline { get; } = new(limits.BodyIdleTimeout, exchange.Time);
 
@@ -33,8 +35,27 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>Set if the response was withheld in favour of a retry on this task.</summary>
     public Backend? Next { get; private set; }
 
-    /// <summary>The task responded with a server error.</summary>
+    /// <summary>The task responded with an error that counts for retries and the circuit breaker.</summary>
     public bool HasServerError { get; private set; }
+
+    /// <summary>The task's response was copied to its end.</summary>
+    public bool IsComplete { get; private set; }
+
+    /// <summary>The task has received the whole request, and has not begun to respond.</summary>
+    public bool AwaitsResponse => exchange.Status == 0 && _body?.HasEnded != false;
+
+    /// <summary>
+    /// Counts the outcome for the task's revision. Retries are not counted, because they would carry the failures of
+    /// one revision to the other. A response that began well may still be counted as failed.
+    /// </summary>
+    public void Count(bool hasFailed)
+    {
+        if (exchange.Attempts > 1 || _countedAsFailed == true || _countedAsFailed == hasFailed)
+            return;
+        exchange.Upstream!.Counters.CountAttempt(
+            exchange.Backend!.Spec.Revision, isNew: _countedAsFailed is null, hasFailed);
+        _countedAsFailed = hasFailed;
+    }
 
     /// <returns>the task for the first attempt, or null if none is ready</returns>
     public Backend? Begin()
@@ -48,20 +69,20 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         IsGrpc = hasBody && HttpProtocol.IsHttp2(request.Protocol) && IsGrpcType(request.ContentType);
         ForwardingHeaders.RemoveForged(exchange);
 
-        // HttpClient silently repeats a request whose connection closes, if it has no content or expects a 100.
-        request.Headers.Expect = default;
+        // HttpClient silently repeats a request without content if its connection closes.
         if (hasBody)
             request.Body = _body = new TimedRequestBody(request.Body, Deadline);
         else if (!isIdempotent && !HttpMethods.IsConnect(method))
             request.ContentLength = 0;
         var (pool, query) = (exchange.Upstream!.Pool, Query(exchange.BeganAt));
-        return (StickyCookies.Read(exchange) is { } hash ? pool.Sticky(hash, query) : null)
-            ?? pool.Choose(query, evenEjected: true);
+        var sticky = StickyCookies.Read(exchange) is { } hash ? pool.Sticky(hash, query) : null;
+        _isSticky = sticky is not null;
+        return sticky ?? pool.Choose(query, evenEjected: true);
     }
 
     public void Start(Backend backend)
     {
-        (exchange.Backend, Next, HasServerError) = (backend, null, false);
+        (exchange.Backend, Next, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
         _startedAt = exchange.Attempts++ == 0 ? exchange.BeganAt : exchange.Time.GetTimestamp();
         backend.Breaker.Choose(_startedAt);
     }
@@ -70,9 +91,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <returns>the task for a retry, or null if there must be none</returns>
     public Backend? ChooseRetry(bool wasSent)
     {
+        // One error must not move a session, which another task does not have.
         var upstream = exchange.Upstream!;
         if (exchange.Attempts > upstream.Service.Http.Policy.Retries || _body?.WasRead == true
-            || (wasSent && !IsRepeatable))
+            || (wasSent && (!IsRepeatable || _isSticky)))
             return null;
         (_tried ??= []).Add(exchange.Backend!);
 
@@ -88,6 +110,10 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         // The base class only copies the headers, and completes synchronously.
         var copied = base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken);
         ForwardingHeaders.Add(exchange, proxyRequest.Headers);
+
+        // Kestrel sends the 100 response. HttpClient would repeat the request if its connection closed before one.
+        if (_body is not null)
+            proxyRequest.Headers.Remove("Expect");
         proxyRequest.RequestUri = new Uri(destinationPrefix + exchange.ForwardedTarget, Verbatim);
         return copied;
     }
@@ -100,6 +126,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             return false;
         var status = (int)proxyResponse.StatusCode;
         HasServerError = status is 500 or 502 or 503 or 504;
+        Count(hasFailed: status >= StatusCodes.Status500InternalServerError);
         if (HasServerError && (Next = ChooseRetry(wasSent: true)) is not null)
             return false;
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
@@ -108,18 +135,24 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         // YARP drops this header, but the application decides on it.
         if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
             response.Headers.StrictTransportSecurity = security.ToString();
+        if (status is StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent)
+            response.ContentLength = null; // Kestrel would fail the response
         StickyCookies.Update(exchange, exchange.Backend!);
         exchange.Respond(status);
+        var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
 
-        // Headers otherwise wait for the first byte of the body. A gRPC response with a status has none.
-        if (IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : IsEventStream(response.ContentType))
-            await response.Body.FlushAsync(cancellationToken);
+        // A trial request may be a stream that lasts for hours.
+        if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
+            exchange.Backend.Breaker.Succeed();
+        if (isStream)
+            await response.Body.FlushAsync(cancellationToken); // the headers would wait for the first byte
         return true;
     }
 
     public override ValueTask TransformResponseTrailersAsync(
         HttpContext httpContext, HttpResponseMessage proxyResponse, CancellationToken cancellationToken)
     {
+        IsComplete = true;
         if (IsGrpc)
             ReadGrpcStatus(proxyResponse.TrailingHeaders);
         return base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
@@ -130,10 +163,12 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         type?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
         && type.AsSpan("application/grpc".Length) is [] or ['+' or ';', ..];
 
-    private static bool IsEventStream(string? type) =>
-        type?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true;
+    private static bool HasBodyOfUnknownLength(HttpResponse response) =>
+        response is { ContentLength: null, StatusCode: >= 200 and not (204 or 205 or 304) }
+        && response.HttpContext.Request.Method is var method && !HttpMethods.IsHead(method)
+        && !HttpMethods.IsConnect(method);
 
-    /// <returns>whether there is a status</returns>
+    /// <returns>whether there is a status; in the headers, that means a response without a body</returns>
     private bool ReadGrpcStatus(HttpHeaders headers)
     {
         if (!headers.NonValidated.TryGetValues(GrpcStatus, out var values))

@@ -1,6 +1,6 @@
 namespace Orchestrator.Proxy.Upstreams;
 
-/// <summary>Limits retries to a fifth of the requests after a burst, so that they cannot multiply an overload.</summary>
+/// <summary>Limits retries to a fifth of the requests after a burst, so they cannot multiply an overload.</summary>
 internal sealed class RetryBudget
 {
     public const int Burst = 100;

@@ -1,13 +1,17 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Orchestrator.Proxy.Upstreams;
 
-/// <summary>Forwards a request of the gateway or the mesh under its service's timeout, retry and breaker policy.</summary>
+/// <summary>Forwards a request of the gateway or the mesh under its service's policy.</summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder)
 {
+    /// <summary>An error code of HTTP/2.</summary>
+    private const int RefusedStream = 7;
+
     /// <summary>A client that gives up after this time has met a hanging task before the timeout did.</summary>
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(1);
 
@@ -47,6 +51,13 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder)
                     attempt.Deadline.Stop();
                     backend.Leave();
                 }
+                if (isHttp2 && WasRefused(error, http))
+                {
+                    // The caller's library retries this transparently, as it would without the proxy.
+                    exchange.Fail(StatusCodes.Status503ServiceUnavailable, "the task refused the stream");
+                    http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(RefusedStream);
+                    return null;
+                }
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
                 Record(exchange, backend, reply);
                 if (http.Response.HasStarted || (reply is null && attempt.Next is null))
@@ -75,9 +86,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder)
     /// <returns>null if nothing has failed</returns>
     private static LocalReply? ReplyFor(ForwarderError error, Exchange exchange)
     {
-        // Either side may end a WebSocket by closing its connection.
-        if (error is ForwarderError.None or (>= ForwarderError.UpgradeRequestCanceled
-            and <= ForwarderError.UpgradeResponseDestination))
+        // A task may respond without reading the request, and either side may end a WebSocket by disconnecting.
+        if (exchange.Attempt.IsComplete || error is ForwarderError.None
+            or (>= ForwarderError.UpgradeRequestCanceled and <= ForwarderError.UpgradeResponseDestination))
             return null;
         if (!exchange.Attempt.IsGrpc && exchange.Attempt.Deadline is { HasExpired: true } deadline)
             return deadline.WaitsForClient ? LocalReply.BodyTimeout : LocalReply.Timeout;
@@ -97,19 +108,26 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder)
     /// <summary>An attempt that the client has spoiled says nothing about the task.</summary>
     private static void Record(Exchange exchange, Backend backend, LocalReply? reply)
     {
-        var upstream = exchange.Upstream!;
-        var hasFailed = exchange.Attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError
-            || (reply == LocalReply.ClientLeft && exchange is { Status: 0, Attempt.IsRepeatable: true }
-                && exchange.Attempt.Duration >= AbandonedAfter);
-        if (hasFailed)
+        var (upstream, attempt) = (exchange.Upstream!, exchange.Attempt);
+        var hasFailed = attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError;
+        var isAbandoned = reply == LocalReply.ClientLeft && attempt.AwaitsResponse
+            && attempt.Duration >= AbandonedAfter;
+        if (hasFailed || isAbandoned)
+            attempt.Count(hasFailed: true);
+        if (hasFailed || (isAbandoned && attempt.IsRepeatable))
             upstream.Pool.RecordFailure(
                 backend, upstream.Service.Http.Policy, reply == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());
-        else if (exchange.Status != 0)
+        else if (exchange.Status != 0 && !backend.Breaker.IsEjected)
             backend.Breaker.Succeed();
-        else
-            return;
-        upstream.Counters.CountAttempt(backend.Spec.Revision, hasFailed);
     }
+
+    /// <summary>
+    /// HttpClient repeats a stream that the task has refused or that a GOAWAY has cut off, and YARP then throws because
+    /// the body was consumed.
+    /// </summary>
+    private static bool WasRefused(ForwarderError? error, HttpContext http) =>
+        error == ForwarderError.Request && http.GetForwarderErrorFeature()?.Exception?.GetBaseException()
+            is InvalidOperationException and not ObjectDisposedException;
 
     private static LocalReply? EndResponse(Exchange exchange, LocalReply? reply)
     {

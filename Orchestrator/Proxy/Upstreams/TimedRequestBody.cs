@@ -9,6 +9,8 @@ internal sealed class TimedRequestBody(Stream body, RequestDeadline deadline) : 
     /// <summary>The body is not buffered, so it cannot be sent again.</summary>
     public bool WasRead { get; private set; }
 
+    public bool HasEnded { get; private set; }
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -16,6 +18,7 @@ internal sealed class TimedRequestBody(Stream body, RequestDeadline deadline) : 
         deadline.WaitFor(client: true);
         var count = await body.ReadAsync(buffer, cancellationToken);
         deadline.WaitFor(client: false);
+        HasEnded = count == 0 && !buffer.IsEmpty;
         return count;
     }
 
