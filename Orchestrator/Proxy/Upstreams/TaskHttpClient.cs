@@ -4,8 +4,8 @@ using Orchestrator.Primitives.Tunnels;
 namespace Orchestrator.Proxy.Upstreams;
 
 /// <summary>
-/// Sends each part of a body of unknown length at once. YARP does that only for gRPC, so the messages of other
-/// streaming requests would wait in HttpClient's buffer.
+/// Sends each part of a body of unknown length at once. YARP does that only for <c>application/grpc</c> without a
+/// suffix, so the messages of other streaming requests would wait in HttpClient's buffer.
 /// </summary>
 internal sealed class TaskHttpClient(HttpMessageHandler handler) : HttpMessageInvoker(handler)
 {
