@@ -55,8 +55,9 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,ClusterKeys}Tests
+lane gateway Integration.{Gateway,Certificate,Canary,NetworkPolicy}LabTests
 lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests \
-  {Namespace,SecurityContext,PushedImage}LabTests Chaos.ChaosTests
+  {Namespace,SecurityContext,PushedImage,PortInference}LabTests Chaos.ChaosTests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
 filters[unit]=${unclaimed:1}
@@ -90,7 +91,7 @@ install_prerequisites() {
 }
 
 build_native() {
-  required_step native-build nice -n 10 scripts/publish.sh # yields to the tests that run beside it
+  required_step native-build nice -n 4 scripts/publish.sh # yields to the tests that run beside it
   export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
 }
 
@@ -113,7 +114,7 @@ run_all() {
   wait "${busy[@]}"
   run labs &
   run daemons &
-  { run networks; run upgrades; } &
+  { run networks; run gateway; run upgrades; } &
   run applications
   wait
   # These tests count single lost requests or use the default timeouts, so they need a quiet machine.
