@@ -26,11 +26,13 @@ internal static class CanaryAnalysis
     /// <summary>Fewer failures are no evidence, whatever their share.</summary>
     private const int MinFailures = 5;
 
+    /// <summary>A brief outage fails many requests at once, but in at most two polls.</summary>
+    private const int MinFailingPolls = 3;
+
+    private const int MinCrashes = 2;
+
     /// <summary>In standard deviations. It is high because the test is repeated after every poll.</summary>
     private const double Confidence = 3;
-
-    /// <summary>Up to this error rate of the old revision, an ejection cannot be explained by chance.</summary>
-    private const double HealthyRate = 0.02;
 
     /// <summary>From this error rate on, matching the old revision does not show that a canary works.</summary>
     private const double BrokenRate = 0.5;
@@ -77,24 +79,27 @@ internal static class CanaryAnalysis
 
     public static CanaryVerdict Judge(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
-        var (spec, canary, old) = (service.Spec, evidence.Canary, evidence.Old);
+        var (spec, canary, old) = (service.Spec, evidence.Total.Canary, evidence.Total.Old);
         var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
         var tolerance = Text($"{points:0.###} percentage point{(points == 1 ? "" : "s")}");
-        if (!evidence.IsWarmingUp && canary.Failures >= MinFailures && LeastExcess(canary, old) > points / 100)
+        if (IsWorse(evidence.Total, points))
             return new(CanaryStep.RollBack, $"its error rate exceeds the old revision's by more than {tolerance}");
-        // An ejected task receives almost no requests, so its error rate would stay inconclusive.
-        var isEjected = evidence is { OldDuringEjection: not null, IsOldEjected: false };
-        if (isEjected && evidence.OldDuringEjection is { Attempts: >= MinFailures, ErrorRate: <= HealthyRate }
-            && old.ErrorRate <= HealthyRate && !evidence.IsWarmingUp)
-            return new(CanaryStep.RollBack, "the circuit breaker ejected it while the old revision was healthy");
+        if (IsWorse(evidence.SinceSuccess, points))
+            return new(CanaryStep.RollBack, Text($"its last {evidence.SinceSuccess.Canary.Failures} requests failed"));
+        if (evidence.Crashed.Count >= MinCrashes)
+            return new(CanaryStep.RollBack, Text($"its tasks crashed {evidence.Crashed.Count} times"));
 
         var (readyAt, minimum) = (ReadyAt(state, service) + CanaryEvidence.WarmUp, CanaryOptions.MinRequests.Of(spec));
         var start = readyAt > evidence.Since ? readyAt.Value : evidence.Since;
+        var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
+        var hasTime = now - evidence.Since < limit;
+        // A restart or a move begins the period again, which alone must not fail the update.
         var awaited = readyAt is null ? "the canary tasks to become ready"
-            : now < start + duration ? $"the end of the analysis period of {Text(duration)}"
-            : isEjected ? "the circuit breaker to readmit the canary"
+            : hasTime && now < start + duration ? $"the end of the analysis period of {Text(duration)}"
+            : evidence.MissingNodes > 0 ? "all nodes to report their requests"
             : canary.Attempts < minimum ? Text($"at least {minimum} requests to the canary")
             : canary.ErrorRate >= BrokenRate ? "a conclusive result: most requests to the canary fail"
+            : evidence.SinceSuccess.Canary.Failures > 0 ? "a conclusive result: the canary's last request failed"
             : canary.ErrorRate - old.ErrorRate > (points / 100) + 1e-9
                 ? $"a conclusive result: the error rates differ by more than {tolerance}, but possibly by chance"
             : null;
@@ -102,8 +107,7 @@ internal static class CanaryAnalysis
             return new(CanaryStep.Promote, canary.Attempts == 0
                 ? "it received no requests, and none are required"
                 : $"its error rate is at most {tolerance} above the old revision's");
-        var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
-        if (now - evidence.Since < limit)
+        if (hasTime)
             return new(CanaryStep.Wait, $"waiting for {awaited}");
         return new((spec.Update ?? new UpdatePolicy()).FailureAction switch
         {
@@ -125,6 +129,10 @@ internal static class CanaryAnalysis
             : null;
     }
 
+    private static bool IsWorse(CanarySample sample, double points) =>
+        sample is { Canary.Failures: >= MinFailures, FailingPolls: >= MinFailingPolls }
+        && LeastExcess(sample.Canary, sample.Old) > points / 100;
+
     /// <summary>
     /// The lower confidence bound of the difference of the error rates, from their Wilson intervals. An old revision
     /// without attempts counts as flawless.
@@ -142,7 +150,7 @@ internal static class CanaryAnalysis
     }
 
     private static string Numbers(CanaryEvidence evidence) =>
-        $"failed requests: canary {Text(evidence.Canary)}, old revision {Text(evidence.Old)}"
+        $"failed requests: canary {Text(evidence.Total.Canary)}, old revision {Text(evidence.Total.Old)}"
         + (evidence.MissingNodes > 0 ? Text($"; nodes that did not respond: {evidence.MissingNodes}") : "");
 
     private static string Text(AttemptTally tally) => Text($"{tally.Failures} of {tally.Attempts}")

@@ -17,8 +17,8 @@ internal static class Failover
         if (lost.Length == 0)
             return;
         var ids = lost.Select(task => task.Id).ToHashSet();
-        var others = plan.Wanted.Where(task => !ids.Contains(task.Id)).ToLookup(task => task.Place);
-        foreach (var slot in lost.GroupBy(task => task.Place))
+        var others = plan.Wanted.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
+        foreach (var slot in lost.GroupBy(progress.SlotOf))
         {
             var isTakenOver = others[slot.Key].Any(other => HasTakenOver(progress, other));
             foreach (var task in slot)

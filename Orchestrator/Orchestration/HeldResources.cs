@@ -17,12 +17,13 @@ internal static class HeldResources
     {
         var blocking = leaving.Where(old => old.Status.State.HoldsResources()
             && (progress.IsOutdated(old) || progress.StopsFirst(old) || NodeFitness.IsDrained(plan.State, old))
-            && successors.TryGetValue(old.Place, out var next) && IsRefused(next)).ToList();
-        ServiceTask[] Waiting() => [.. blocking.Select(old => successors[old.Place])];
+            && successors.TryGetValue(progress.SlotOf(old), out var next) && IsRefused(next)).ToList();
+        ServiceTask[] Waiting() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
         // Start-first gives way only as a last resort: another slot's handover may be about to free enough.
         if (blocking.Exists(old => !progress.StopsFirst(old))
-            && (IsAnyStopping(plan) || leaving.Any(old => IsStarting(successors.GetValueOrDefault(old.Place)))
+            && (IsAnyStopping(plan)
+                || leaving.Any(old => IsStarting(successors.GetValueOrDefault(progress.SlotOf(old))))
                 || Placeable(plan, Waiting(), []).Count > 0))
             blocking.RemoveAll(old => !progress.StopsFirst(old));
         while (blocking.Count > 0)
@@ -48,7 +49,7 @@ internal static class HeldResources
                 : [];
     }
 
-    private static bool IsRefused(ServiceTask task) =>
+    public static bool IsRefused(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 
     private static bool IsStarting(ServiceTask? task) => task is not null && task.Status.State.HoldsResources();

@@ -10,7 +10,7 @@ internal static class Replacement
         var successors = progress.Successors();
         foreach (var task in plan.Wanted)
         {
-            var isFollowed = progress.IsLeaving(task) && successors.ContainsKey(task.Place);
+            var isFollowed = progress.IsLeaving(task) && successors.ContainsKey(progress.SlotOf(task));
             if (isFollowed && (task.Status.State.IsTerminal() || NodeFitness.MustLeave(plan, task)))
                 plan.Desire(task, TaskState.Shutdown); // what is there to replace it is not made a second time
             else if (task.Status.State.IsTerminal())

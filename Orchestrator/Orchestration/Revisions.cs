@@ -1,5 +1,4 @@
 using Orchestrator.Allocation;
-using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Registries;
@@ -199,7 +198,7 @@ internal static class Revisions
     private static bool LeavesUpdateAlone(Service old, Service next, ulong template) =>
         old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true })
         && template == old.TemplateRevision
-        && ((CanarySplit.IsCanaryStage(old) && CanaryOptions.HasAnalysis(old.Spec))
+        && (CanaryAnalysis.Applies(old)
             || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions }));
 
     /// <summary>What the spec names must be there when it is stored.</summary>

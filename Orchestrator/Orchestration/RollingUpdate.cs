@@ -30,29 +30,31 @@ internal static class RollingUpdate
             return;
         var parallelism = progress.Policy.Parallelism == 0 ? int.MaxValue : (long)progress.Policy.Parallelism;
         var canary = progress.RoomForCanary;
+        var hasCanaryLimit = canary != long.MaxValue;
         var successors = progress.Successors();
         var underWay = plan.Wanted.Where(progress.IsMoving)
             .Concat(leaving.Where(task => !progress.IsOutdated(task)
-                && successors.TryGetValue(task.Place, out var next) && !Runs(next)))
+                && successors.TryGetValue(progress.SlotOf(task), out var next) && !Runs(next)))
             .Select(task => task.Place).Except(HeldResources.SurplusSlots(plan, progress, leaving)).Count();
         var released = plan.WaitsFor is null
             ? HeldResources.ToRelease(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
             : [];
-        var room = Math.Min(parallelism - underWay, canary);
+        var room = parallelism - underWay;
         var followed = new HashSet<TaskSlot>();
         // Slots that do not run lose nothing: they go first.
         foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At).ThenBy(task => task.Slot))
         {
+            var slot = progress.SlotOf(task);
             // The task's volume is on the drained node, so there is no successor to wait for.
             if (task.Eviction is { Drains: true } && NodeFitness.IsDrained(plan.State, task)
                 && VolumeFailover.IsPinned(plan.State, task) && HasBudget(plan, task))
             {
                 plan.Desire(task, TaskState.Shutdown);
-                if (!successors.ContainsKey(task.Place) && followed.Add(task.Place))
+                if (!successors.ContainsKey(slot) && followed.Add(slot))
                     plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
                 continue;
             }
-            if (successors.TryGetValue(task.Place, out var successor))
+            if (successors.TryGetValue(slot, out var successor))
             {
                 if (released.Contains(task.Id))
                     plan.Desire(task, TaskState.Shutdown);
@@ -62,12 +64,12 @@ internal static class RollingUpdate
             }
             if (!progress.IsOutdated(task) && progress.StopsFirst(task) && !HasBudget(plan, task))
                 continue;
-            var losesNothing = task.Status.State != TaskState.Running && progress.IsOutdated(task)
-                && canary == long.MaxValue;
-            if (followed.Contains(task.Place) || (!losesNothing && (task.Status.State.IsTerminal() || room-- <= 0)))
+            var losesNothing = task.Status.State != TaskState.Running && progress.IsOutdated(task) && !hasCanaryLimit;
+            if (followed.Contains(slot) || (!losesNothing && (task.Status.State.IsTerminal()
+                || (progress.IsOutdated(task) && canary-- <= 0) || room-- <= 0)))
                 continue;
             plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
-            followed.Add(task.Place);
+            followed.Add(slot);
             if (losesNothing)
                 plan.Desire(task, TaskState.Shutdown);
             // A database cluster that already misses a member could lose its quorum with the next one.
@@ -171,6 +173,10 @@ internal sealed class UpdateProgress
     private readonly UpToDate _upToDate;
     private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
     private readonly bool _awaitsJob;
+
+    /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
+    private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
+    private readonly bool _hasAllCanaries;
     private bool? _isTried;
     private bool? _keepsOldTasks;
 
@@ -193,6 +199,10 @@ internal sealed class UpdateProgress
             : null;
         var isBack = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isBack ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        if (!CanaryAnalysis.Applies(service))
+            return;
+        _canaries = plan.Wanted.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.Place);
+        _hasAllCanaries = RoomForCanary <= 0;
     }
 
     public UpdatePolicy Policy { get; }
@@ -210,15 +220,23 @@ internal sealed class UpdateProgress
     /// </summary>
     public bool IsOutdated(ServiceTask task) =>
         task.Run == 0 && _status is not { IsPaused: true } && !_awaitsJob && !_upToDate.Is(task)
-        && !IsHeld(task);
+        && !IsHeld(task) && !AwaitsAnalysis(task);
 
-    /// <summary>The tasks that take over slots from others that are leaving, as it is at this moment.</summary>
+    /// <summary>
+    /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
+    /// canary without a node may need the resources of the task beside it.
+    /// </summary>
+    private bool AwaitsAnalysis(ServiceTask task) => _canaries is not null && (_canaries.Contains(task.Place)
+        ? CanRunBesideCanary(task) && !_canaries[task.Place].All(HeldResources.IsRefused)
+        : _hasAllCanaries);
+
+    /// <summary>The tasks that take over from those that are leaving, by <see cref="SlotOf"/>, as of now.</summary>
     public Dictionary<TaskSlot, ServiceTask> Successors()
     {
         var successors = new Dictionary<TaskSlot, ServiceTask>();
         foreach (var task in _plan.Wanted)
             if (!IsLeaving(task))
-                successors.TryAdd(task.Place, task);
+                successors.TryAdd(SlotOf(task), task);
         return successors;
     }
 
@@ -237,22 +255,28 @@ internal sealed class UpdateProgress
     /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
     /// to serve the other requests and to be compared with.
     /// </summary>
-    public bool StaysBesideCanary(ServiceTask task) =>
-        KeepsOldTasks && task.Revision != _service.TemplateRevision && task.Eviction is null && !IsSingleWriter(task)
+    public bool StaysBesideCanary(ServiceTask task) => task.Eviction is null && CanRunBesideCanary(task);
+
+    private bool CanRunBesideCanary(ServiceTask task) =>
+        KeepsOldTasks && task.Revision != _service.TemplateRevision && !IsSingleWriter(task)
         && !ServiceOptions.Exclusive.Of(_plan.State.SpecOf(task));
 
-    /// <summary>While the update is paused no task is leaving, and yet a canary shares its slot.</summary>
-    public bool IsPausedCanary(ServiceTask task) =>
-        _status is { IsPaused: true } && KeepsOldTasks && task.Revision == _service.TemplateRevision
-        && task.Eviction is null && (!_status.HasFailed || task.Status.State == TaskState.Running)
-        && _plan.Wanted.Any(other => other.Place == task.Place && StaysBesideCanary(other));
+    /// <summary>
+    /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
+    /// negative slot number of its own, so that neither counts as the other's replacement.
+    /// </summary>
+    public TaskSlot SlotOf(ServiceTask task) =>
+        KeepsOldTasks && task.Revision == _service.TemplateRevision
+        && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null })
+        && _plan.Wanted.Any(other => other.Place == task.Place && CanRunBesideCanary(other) && !IsOutdated(other))
+            ? task.Place with { Number = ~task.Slot }
+            : task.Place;
 
     /// <summary>Of two old tasks in a slot, this one stays: the other is the canary of an overtaken update.</summary>
     public bool IsProven(ServiceTask task) => KeepsOldTasks && task.Revision == _status!.From;
 
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
-        && (CanaryOptions.Traffic.IsSet(_service.Spec) || CanaryOptions.HasAnalysis(_service.Spec))
-        && !ServiceOptions.Exclusive.Of(_service.Spec)
+        && CanarySplit.IsRequested(_service.Spec) && !ServiceOptions.Exclusive.Of(_service.Spec)
         && SlotCount <= _status!.Canary;
 
     /// <summary>

@@ -40,7 +40,7 @@ internal static class Scaling
     public static void KeepOneInEach(TaskPlan plan, UpdateProgress progress)
     {
         foreach (var slot in plan.Wanted
-            .GroupBy(task => (task.Place, progress.IsLeaving(task) || progress.IsPausedCanary(task)))
+            .GroupBy(task => (progress.SlotOf(task), progress.IsLeaving(task)))
             .Where(slot => slot.Count() > 1))
             KeepOne(plan, progress, slot);
     }

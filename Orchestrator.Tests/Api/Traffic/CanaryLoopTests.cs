@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Allocation.Domains;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -18,10 +19,9 @@ public sealed class CanaryLoopTests
     private readonly ControlPlane _plane = new();
     private readonly Dictionary<ulong, AttemptTally> _counters = [];
     private readonly ScriptedNodes _nodes;
-    private CanaryLoop _loop;
+    private readonly CanaryLoop _loop;
     private ServiceId _web;
     private DateTimeOffset _epoch;
-    private bool _isCanaryEjected;
     private bool _isNodeLost;
 
     public CanaryLoopTests()
@@ -34,9 +34,8 @@ public sealed class CanaryLoopTests
             {
                 Epoch = _epoch,
                 Attempts = [.. _counters.Select(row => new AttemptCounters { Service = _web, Revision = row.Key, Attempts = row.Value.Attempts, Failures = row.Value.Failures })],
-                Ejected = [.. _plane.Wanted(_web).Where(task => _isCanaryEjected && task.Revision == Web.TemplateRevision).Select(task => task.Id)],
             }));
-        _loop = NewLeader();
+        _loop = new(_plane.Store, new PlaneProposer(_plane), _nodes, new PlaneClock(_plane), NullLogger.Instance);
     }
 
     private Service Web => _plane.State.Service(_web)!;
@@ -56,7 +55,7 @@ public sealed class CanaryLoopTests
         Assert.That(CanarySplit.Of(_plane.State, Web), Is.Null);
         await RunAsync(10);
         Assert.That(Status, Is.EqualTo("Completed: update completed: canary promoted: its error rate is at most 1 percentage point "
-            + "above the old revision's (failed requests: canary 0 of 310, old revision 0 of 3060)"));
+            + "above the old revision's (failed requests: canary 0 of 300, old revision 0 of 2700)"));
         Assert.That(Images, Is.EqualTo("app:2 app:2 app:2"));
     }
 
@@ -69,7 +68,7 @@ public sealed class CanaryLoopTests
         Assert.That(Images, Is.EqualTo("app:1 app:2"));
         await RunAsync(6, new(10, 3), new(90, 0));
         Assert.That(Status, Does.StartWith("RollbackCompleted: rollback completed: canary rolled back: its error rate exceeds")
-            .And.Contain("canary 6 of 20 = 30%"));
+            .And.Contain("canary 9 of 30 = 30%"));
         Assert.That((_plane.Running(_web).Single().Id, CanarySplit.Of(_plane.State, Web)), Is.EqualTo((old, (TrafficSplit?)null)));
     }
 
@@ -79,17 +78,133 @@ public sealed class CanaryLoopTests
         Start(replicas: 2);
         await RunAsync(10, new(10, 10), new(90, 0));
         Assert.That(_plane.State.Events.Behind(EventPlace.Beginning).Select(one => one.Attributes.GetValueOrDefault("message", "")),
-            Has.One.StartsWith("canary rolled back: ").And.Some.Contains("canary 40 of 40 = 100%, old revision 0 of 360"));
+            Has.One.StartsWith("canary rolled back: ").And.Some.Contains("canary 30 of 30 = 100%, old revision 0 of 270"));
+    }
+
+    [TestCase(0, "its error rate exceeds")]
+    [TestCase(30, "its last 5 requests failed")]
+    public async Task A_canary_that_fails_every_trial_request_is_rolled_back_within_twenty_seconds(int healthySeconds, string reason)
+    {
+        Start(replicas: 2);
+        await RunAsync(healthySeconds, new(1000, 0), new(9000, 0));
+        for (var trial = 0; trial < 10; trial++)
+        {
+            await RunAsync(1, new(1, 1), new(90, 0));
+            await RunAsync(1, default, new(90, 0));
+        }
+        Assert.That(Status, Does.Contain($"canary rolled back: {reason}"));
     }
 
     [Test]
-    public async Task An_ejected_canary_is_rolled_back_even_by_a_leader_that_saw_none_of_its_failures()
+    public async Task A_brief_shared_outage_that_ejects_the_canary_does_not_roll_it_back()
     {
         Start(replicas: 2);
-        await RunAsync(20, new(1000, 0), new(9000, 0));
-        (_isCanaryEjected, _loop) = (true, NewLeader());
-        await RunAsync(2, default, new(10, 0));
-        Assert.That(Status, Does.Contain("canary rolled back: the circuit breaker ejected it while the old revision was healthy"));
+        await RunAsync(5, new(100, 0), new(900, 0));
+        await RunAsync(1, new(5, 5), new(900, 10));
+        await RunAsync(2, default, new(1000, 0));
+        await RunAsync(40, new(100, 0), new(900, 0));
+        Assert.That(Status, Does.Contain("canary promoted"));
+    }
+
+    [Test]
+    public async Task Both_revisions_are_counted_only_while_a_canary_is_ready()
+    {
+        Start(replicas: 2, spec => spec with { Template = spec.Template with { Restart = new RestartPolicy { Delay = TimeSpan.FromSeconds(20) } } });
+        await RunAsync(15, new(10, 0), new(90, 0));
+        Crash(revision: 2);
+        await RunAsync(25, new(1, 1), new(90, 90));
+        await RunAsync(30, new(10, 0), new(90, 0));
+        Assert.That(Status, Does.Contain("canary promoted").And.EndWith("canary 0 of 400, old revision 0 of 3600)"));
+    }
+
+    [Test]
+    public async Task A_canary_that_crashes_twice_is_rolled_back_and_a_move_is_no_crash()
+    {
+        Start(replicas: 2);
+        await RunAsync(20, new(10, 0), new(90, 0));
+        Crash(revision: 2);
+        await RunAsync(20, new(10, 0), new(90, 0));
+        _plane.AddNode("b");
+        _plane.ChangeNode("a", Drained);
+        await RunAsync(20, new(10, 0), new(90, 0));
+        Assert.That(Status, Does.StartWith("Updating: canary analysis: "));
+        Crash(revision: 2);
+        await RunAsync(1);
+        Assert.That(Status, Does.Contain("canary rolled back: its tasks crashed 2 times"));
+    }
+
+    [Test]
+    public async Task After_a_late_restart_the_numbers_decide_at_the_deadline()
+    {
+        Start(replicas: 2, spec => spec with { Labels = spec.Labels.Add(ServiceOptions.UpdateDeadline.Label, "20s") });
+        await RunAsync(30, new(10, 0), new(90, 0));
+        Crash(revision: 2);
+        await RunAsync(22, new(10, 0), new(90, 0));
+        Assert.That(Status, Does.Contain("canary promoted: its error rate is at most"));
+    }
+
+    [Test]
+    public async Task Tasks_are_restarted_and_moved_with_their_revision_during_the_analysis(
+        [Values(1, 3)] int replicas, [Values("crash", "drain", "loss")] string cause)
+    {
+        Start(replicas);
+        await RunAsync(10);
+        var (images, old) = (Images, _plane.Running(_web).First(task => task.Revision == 1).Id);
+        _plane.AddNode("b");
+        if (cause == "crash")
+            Crash(revision: 1);
+        else if (cause == "drain")
+            _plane.ChangeNode("a", Drained);
+        else
+            _plane.SetNodeState("a", NodeState.Down);
+        await RunAsync(15);
+        Assert.That((Web.UpdateStatus!.State, Images), Is.EqualTo((UpdateState.Updating, images)));
+        Assert.That(_plane.Running(_web).Select(task => task.Id), Does.Not.Contain(old));
+        if (cause != "crash")
+            Assert.That(_plane.Running(_web).Select(task => task.NodeId), Has.All.EqualTo(new NodeId("b")));
+    }
+
+    [TestCase(1, 50)]
+    [TestCase(4, 25)]
+    [TestCase(101, 1)]
+    public void Without_a_percentage_the_split_follows_the_number_of_tasks(int replicas, int percent)
+    {
+        Start(replicas, spec => spec with { Labels = spec.Labels.Remove(CanaryOptions.Traffic.Label) });
+        Assert.That(CanarySplit.Of(_plane.State, Web), Is.EqualTo(new TrafficSplit { Revision = 2, Percent = percent }));
+    }
+
+    [TestCase("1m", true)]
+    [TestCase("30s", false)]
+    public void A_period_shorter_than_the_timeout_gets_a_warning(string timeout, bool warns)
+    {
+        Start(replicas: 1);
+        var spec = Web.Spec with { Labels = Web.Spec.Labels.Add(HttpOptions.Timeout.Label, timeout) };
+        Assert.That(string.Concat(SpecWarnings.Of(spec, _plane.State) ?? []).Contains("hanging requests", StringComparison.Ordinal), Is.EqualTo(warns));
+    }
+
+    [Test]
+    public async Task Resending_the_spec_resumes_a_failed_update()
+    {
+        Start(replicas: 2);
+        Crash(revision: 2);
+        Assert.That(Status, Does.StartWith("Paused: update paused due to failure"));
+        Update("app:2");
+        await RunAsync(15);
+        Assert.That((Web.UpdateStatus!.State, Images), Is.EqualTo((UpdateState.Completed, "app:2 app:2")));
+    }
+
+    [Test]
+    public async Task Promotion_waits_for_a_node_that_does_not_respond_until_it_is_down()
+    {
+        Start(replicas: 2);
+        await RunAsync(30, new(10, 0), new(90, 0));
+        _isNodeLost = true;
+        await RunAsync(30);
+        Assert.That(Status, Does.StartWith("Updating: canary analysis: waiting for all nodes to report their requests"));
+        _plane.AddNode("b");
+        _plane.SetNodeState("a", NodeState.Down);
+        await RunAsync(45);
+        Assert.That(Status, Does.Contain("canary promoted"));
     }
 
     [Test]
@@ -98,9 +213,6 @@ public sealed class CanaryLoopTests
         Start(replicas: 2);
         await RunAsync(60, new(10, 10), new(90, 90));
         Assert.That(Status, Does.StartWith("Updating: canary analysis: waiting for a conclusive result: most requests to the canary fail"));
-        _isCanaryEjected = true;
-        await RunAsync(10, default, new(90, 90));
-        Assert.That(Status, Does.StartWith("Updating: canary analysis: waiting for the circuit breaker"));
     }
 
     [Test]
@@ -119,7 +231,8 @@ public sealed class CanaryLoopTests
     public async Task Connections_that_a_starting_canary_refuses_are_forgiven()
     {
         Start(replicas: 2);
-        await RunAsync(3, new(10, 10), new(90, 0));
+        await RunAsync(5, new(10, 10), new(90, 0));
+        await RunAsync(2, default, new(90, 0));
         await RunAsync(45, new(10, 0), new(90, 0));
         Assert.That(Status, Does.Contain("canary promoted"));
     }
@@ -201,8 +314,6 @@ public sealed class CanaryLoopTests
         Assert.That((_nodes.Opened.Count, Images), Is.EqualTo((0, "app:3 app:3")));
     }
 
-    private CanaryLoop NewLeader() => new(_plane.Store, new PlaneProposer(_plane), _nodes, new PlaneClock(_plane), NullLogger.Instance);
-
     private void Start(int replicas, Func<ServiceSpec, ServiceSpec>? change = null)
     {
         _web = _plane.AddService("web", replicas, spec => (change ?? (same => same))(spec with
@@ -212,6 +323,14 @@ public sealed class CanaryLoopTests
         }));
         _plane.Converge();
         Update("app:2");
+    }
+
+    private static Node Drained(Node node) => node with { Spec = node.Spec with { Availability = Availability.Drain } };
+
+    private void Crash(ulong revision)
+    {
+        _plane.Report(_plane.Running(_web).First(task => task.Revision == revision), TaskState.Failed, "exit 1");
+        _plane.Converge();
     }
 
     private void Update(string image)

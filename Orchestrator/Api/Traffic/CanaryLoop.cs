@@ -34,18 +34,21 @@ internal sealed partial class CanaryLoop(
             .ToDictionary(key => key, key => _evidence.GetValueOrDefault(key) ?? new CanaryEvidence(time.GetUtcNow()));
         if (_evidence.Count == 0)
             return false;
-        var poll = new Dictionary<NodeId, NodeTraffic>();
+        var (poll, polledAt) = (new Dictionary<NodeId, NodeTraffic>(), time.GetUtcNow());
         var request = new TrafficStreamRequest { AttemptsOf = [.. _evidence.Keys.Select(key => key.Service)] };
-        await TrafficPoll.RunAsync(state, streams, request, (node, traffic) => poll[node.Id] = traffic, time, ct);
+        await TrafficPoll.RunAsync(state, streams, request, (node, traffic) =>
+        {
+            if (!node.IsDown)
+                poll[node.Id] = traffic;
+        }, time, ct);
         foreach (var (key, before) in _evidence.ToArray())
         {
             var latest = store.Current;
             if (latest.Service(key.Service) is not { } service || !IsAnalyzed(latest, service)
                 || UpdateKey.Of(service) != key)
                 continue;
-            var now = time.GetUtcNow();
-            var evidence = _evidence[key] = before.With(service, CanaryAnalysis.TasksOf(latest, service), poll, now);
-            await ProposeAsync(service, CanaryAnalysis.Decide(latest, service, evidence, now), ct);
+            var evidence = _evidence[key] = before.With(latest, service, poll, polledAt);
+            await ProposeAsync(service, CanaryAnalysis.Decide(latest, service, evidence, time.GetUtcNow()), ct);
         }
         return true;
     }

@@ -26,6 +26,9 @@ internal static class SpecWarnings
         if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
             warnings.Add($"{ServiceOptions.BalanceBySource.Label}=source has no effect; with endpoint mode dnsrr the "
                 + "clients choose among the tasks themselves");
+        if (CanaryOptions.HasAnalysis(spec) && CanaryOptions.Analysis.Of(spec) < HttpOptions.Timeout.Of(spec))
+            warnings.Add($"{CanaryOptions.Analysis.Flag} is shorter than {HttpOptions.Timeout.Flag}, so a canary may "
+                + "be promoted before its hanging requests fail: lengthen the analysis, or shorten the timeout");
         warnings.AddRange(spec.Template.Container.Mounts
             .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
             .Select(mount => $"mount {mount.Target}: the engine will reject this mount, because the target is not an "
