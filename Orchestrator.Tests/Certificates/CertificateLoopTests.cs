@@ -5,6 +5,7 @@ using Orchestrator.Allocation.Domains;
 using Orchestrator.Certificates;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Security;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -111,19 +112,20 @@ public sealed class CertificateLoopTests
         Assert.That((_ca.Count("nonce"), _ca.Count("challenge")), Is.EqualTo((1, 0)));
     }
 
-    [Test]
-    public async Task Polling_obeys_Retry_After()
+    [TestCase(7, 7)]
+    [TestCase(86400, 60)]
+    public async Task Polling_obeys_Retry_After_up_to_a_minute(int demanded, int waited)
     {
         _ca.Intercept = (step, _) =>
         {
             if (step != "order" || _ca.Count(step) > 1)
                 return null;
             var response = FakeAcme.Json(new { status = "processing" });
-            response.Headers.RetryAfter = new(TimeSpan.FromSeconds(7));
+            response.Headers.RetryAfter = new(TimeSpan.FromSeconds(demanded));
             return response;
         };
         await _rig.DeployAsync(Spec(Host));
-        await _clock.UntilTimerAsync(TimeSpan.FromSeconds(7));
+        await _clock.UntilTimerAsync(TimeSpan.FromSeconds(waited));
         Assert.That(_ca.Count("order"), Is.EqualTo(1));
     }
 
@@ -211,7 +213,9 @@ public sealed class CertificateLoopTests
     [TestCase("directory", """{"newOrder":"x","newNonce":"http://ca.test/nonce"}""", "lacks a required https URL")]
     [TestCase("directory", """{"newOrder":"x","meta":{"externalAccountRequired":true}}""", "--acme-eab-key-id")]
     [TestCase("new-order", "{}", "no Location header")]
-    [TestCase("order", """{"status":7,"error":{"detail":"\ud800"}}""", "invalidated the order")]
+    [TestCase("order", """{"status":7}""", "no status for the order")]
+    [TestCase("authorization", "<html>", "no status for the authorization")]
+    [TestCase("order", """{"status":"invalid","error":{"detail":"\ud800"}}""", "invalidated the order")]
     [TestCase("authorization", """{"status":"pending","challenges":[1,{"type":"dns-01"}]}""", "no HTTP-01 challenge")]
     [TestCase("certificate", "[]", "no usable certificate chain")]
     [TestCase("certificate", null, "for another key or name")]
@@ -316,6 +320,135 @@ public sealed class CertificateLoopTests
         var settings = CertificateSources.SettingsOf(_rig.Host.State);
         Assert.That(settings, Is.EqualTo(
             new AcmeSettings { Meta = settings.Meta, DirectoryUrl = AcmeSettings.LetsEncryptStaging, Email = "a@example.com" }));
+    }
+
+    [Test]
+    public async Task A_failed_signature_is_stored_and_retried()
+    {
+        var ca = InternalAuthority.Create(_clock.GetUtcNow());
+        await _rig.Host.ApplyAsync(Change.Create(ca with { PrivateKey = "damaged" }));
+        await _rig.DeployAsync(Spec($"app.test,{Host}"));
+        var failure = await _rig.FailedAsync("app.test", stepSeconds: 0);
+        Assert.That(failure.Error, Does.StartWith("the internal CA cannot sign"));
+        await _rig.IssuedAsync(Host);
+        await _rig.Host.ApplyAsync(Change.Update(_rig.Host.State.All(StoredKinds.InternalCas).Values.Single() with { PrivateKey = ca.PrivateKey }));
+        var row = await _rig.UntilAsync("app.test", one => one.Current is not null, stepSeconds: 5);
+        Assert.That(row.Meta.UpdatedAt, Is.GreaterThanOrEqualTo(failure.At.AddMinutes(1)));
+    }
+
+    [Test]
+    public async Task A_row_that_breaks_the_plan_does_not_end_the_loop()
+    {
+        await _rig.Host.ApplyAsync(Change.Create(new DomainCertificate { Host = "damaged.test", Attempts = [DateTimeOffset.MaxValue] }));
+        await _clock.UntilTimerAsync(TimeSpan.FromMinutes(1));
+        await _rig.Host.ApplyAsync(Change.Delete(_rig.Host.State.Row("damaged.test")!));
+        await _rig.DeployAsync(Spec("app.test"));
+        Assert.That((await _rig.UntilAsync("app.test", row => row.Current is not null, stepSeconds: 5)).Failure, Is.Null);
+    }
+
+    [Test]
+    public async Task An_unexpected_exception_in_an_order_is_a_stored_failure()
+    {
+        _ca.Intercept = (_, _) => throw new FormatException();
+        await _rig.DeployAsync(Spec(Host));
+        Assert.That((await _rig.FailedAsync(Host)).Error, Does.Contain("unexpected FormatException"));
+    }
+
+    [TestCase("invalid", true, 2)]
+    [TestCase("pending", true, 2)]
+    [TestCase("processing", true, null)]
+    [TestCase("processing", false, null)]
+    public async Task A_validation_fails_although_the_authorization_stays_pending(string status, bool hasError, int? fetches)
+    {
+        _ca.Intercept = (step, _) => step != "authorization" || _ca.Count("challenge") == 0 ? null : FakeAcme.Json(new
+        {
+            status = "pending", challenges = new[] { new { type = "http-01", status, error = hasError ? new { detail = "refused" } : null } },
+        });
+        _ca.After = (step, _) =>
+        {
+            _rig.Hint = "wrong record";
+            return Task.CompletedTask;
+        };
+        await _rig.DeployAsync(Spec(Host));
+        var row = await _rig.UntilAsync(Host, one => one.Failure is not null, stepSeconds: fetches is null ? 2 : 0.1);
+        Assert.That(row.Failure!.Error, Is.EqualTo($"wrong record; the CA could not validate the domain{(hasError ? ": refused" : " in time")}"));
+        Assert.That(row.Order, Is.Null);
+        Assert.That(_ca.Count("authorization"), fetches is null ? Is.GreaterThan(2) : Is.EqualTo(fetches));
+    }
+
+    [Test]
+    public async Task A_challenge_request_that_hangs_is_a_failed_validation()
+    {
+        _ca.After = (step, ct) => step == "challenge" ? Task.Delay(Timeout.InfiniteTimeSpan, _clock, ct) : Task.CompletedTask;
+        await _rig.DeployAsync(Spec(Host));
+        await Eventually.True("the challenge", () => _ca.Count("challenge") > 0);
+        Assert.That((await _rig.FailedAsync(Host, stepSeconds: 5)).Error, Does.Contain("could not validate the domain in time"));
+    }
+
+    [Test]
+    public async Task A_Retry_After_from_before_the_challenge_is_ignored()
+    {
+        _ca.Intercept = (step, _) =>
+        {
+            if (step != "authorization" || _ca.Count(step) > 1)
+                return null;
+            var response = FakeAcme.Json(
+                """{"status":"pending","challenges":[{"type":"http-01","status":"pending","url":"https://ca.test/challenge/0"}]}""");
+            response.Headers.RetryAfter = new(TimeSpan.FromDays(1));
+            return response;
+        };
+        await _rig.DeployAsync(Spec(Host));
+        await _clock.UntilTimerAsync(TimeSpan.FromMilliseconds(100));
+        Assert.That(_ca.Count("challenge"), Is.EqualTo(1));
+    }
+
+    [TestCase("order", 403, "<html>")]
+    [TestCase("certificate", 404, """{"type":"urn:ietf:params:acme:error:malformed"}""")]
+    [TestCase("certificate", 200, "<html>")]
+    public async Task A_finalized_order_is_kept_after_a_failure_until_a_user_renews(string step, int status, string body)
+    {
+        _ca.Intercept = (one, _) => one == step && _ca.Count("finalize") == 1 && _ca.Count("new-order") == 1
+            ? new((System.Net.HttpStatusCode)status) { Content = new StringContent(body) }
+            : null;
+        await _rig.DeployAsync(Spec(Host));
+        Assert.That((await _rig.UntilAsync(Host, row => row.Failure is not null)).Order, Is.Not.Null);
+        await _rig.OutputAsync($"certificate renew {Host}");
+        await _rig.IssuedAsync(Host);
+        Assert.That(_ca.Count("new-order"), Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_refused_contact_stops_only_a_registration_and_uses_up_no_order()
+    {
+        _ca.Intercept = (step, payload) => step is "account" or "new-account" && !payload!.ToJsonString().Contains("b@", StringComparison.Ordinal)
+            ? FakeAcme.Problem(400, "invalidContact")
+            : null;
+        await _rig.DeployAsync(Spec(Host));
+        Assert.That((await _rig.FailedAsync(Host)).Error, Does.Contain("--acme-email"));
+        Assert.That(_rig.Host.State.Row(Host)!.Attempts, Is.Empty);
+        await _rig.OutputAsync("certificate settings --acme-email b@example.com");
+        var first = await _rig.IssuedAsync(Host);
+        await _rig.OutputAsync("certificate settings --acme-email c@example.com");
+        await _rig.OutputAsync($"certificate renew {Host}");
+        await _rig.IssuedAsync(Host, first);
+        Assert.That((_ca.Count("account"), ServedCertificates.AccountOf(_rig.Host.State)!.Email), Is.EqualTo((1, "b@example.com")));
+    }
+
+    [Test]
+    public async Task Server_errors_drop_the_replacement_only_after_three_failures()
+    {
+        _ca.Window = _clock.GetUtcNow().AddDays(50);
+        _ca.Intercept = (_, payload) => payload?["replaces"] is null ? null : FakeAcme.Problem(500, "serverInternal");
+        await _rig.DeployAsync(Spec(Host));
+        var first = await _rig.IssuedAsync(Host);
+        for (var failures = 1; failures <= 3; failures++)
+        {
+            await _rig.OutputAsync($"certificate renew {Host}");
+            await _rig.UntilAsync(Host, row => row.Failure?.Count == failures);
+        }
+        await _rig.OutputAsync($"certificate renew {Host}");
+        await _rig.IssuedAsync(Host, first);
+        Assert.That(_ca.Requests.Count(request => request.Payload?["replaces"] is not null), Is.EqualTo(4));
     }
 
     /// <summary>Without a leader, so that no timeout of a running request fires.</summary>

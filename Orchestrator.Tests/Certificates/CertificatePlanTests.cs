@@ -1,7 +1,9 @@
+using System.Security.Cryptography;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Certificates;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Security;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using static Orchestrator.Tests.Certificates.CertificatePlane;
@@ -207,6 +209,123 @@ public sealed class CertificatePlanTests
                 else
                     _plane.Issue(row);
         }
+    }
+
+    [Test]
+    public void Every_accepted_host_fits_in_a_certificate()
+    {
+        var start = string.Concat(Enumerable.Repeat(new string('a', 63) + ".", 3));
+        string[] names =
+        [
+            .. Enumerable.Range(58, 6).Select(length => start + new string('b', length)),
+            "xn--a.test", "xn--.test", "ab--c.test", "1.2.3.test", "bücher.test", "אב.test", "ß.test", new string('c', 59) + ".test",
+        ];
+        string[] hosts = [.. names.Concat(names.Select(name => $"*.{name}")).Select(DomainName.Parse).OfType<string>()];
+        Assert.That(hosts.Where(DomainName.IsWildcard).Max(host => host.Length), Is.EqualTo(253));
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var ca = InternalAuthority.Create(_plane.Now);
+        foreach (var host in hosts)
+            Assert.That(PemCertificate.Parse(InternalAuthority.Issue(ca, host, key, _plane.Now)).Names, Is.EqualTo([host]));
+    }
+
+    [TestCase(503, null, 0, 60)]
+    [TestCase(503, null, 48, 60)]
+    [TestCase(503, 2, 48, 30)]
+    [TestCase(429, 2, 48, 2880)]
+    [TestCase(429, null, 0, 1440)]
+    [TestCase(403, null, 48, 1440)]
+    [TestCase(403, -1, 0, 60)]
+    [TestCase(403, -31 * 24, 0, 1440)]
+    public void The_longest_wait_depends_on_the_error_and_the_expiry(int status, int? hoursLeft, int retryAfterHours, int minutes)
+    {
+        var row = new DomainCertificate
+        {
+            Host = Host, Failure = new() { Error = "earlier", Count = 10 },
+            Current = hoursLeft is { } hours ? new() { Source = CertificateSource.Acme, NotAfter = _plane.Now.AddHours(hours) } : null,
+        };
+        var error = new AcmeResponse(status, """{"type":"urn:ietf:params:acme:error:any"}""", "", TimeSpan.FromHours(retryAfterHours)).ToException();
+        Assert.That(CertificateRows.Failed(row, error, null, AcmeSettings.Default, _plane.Now).Failure!.RetryAt, Is.EqualTo(_plane.Now.AddMinutes(minutes)));
+    }
+
+    [Test]
+    public void An_order_is_dropped_after_its_own_third_failure()
+    {
+        _plane.Deploy(Spec(Host));
+        _plane.Fail(_plane.Plan().Orders.Single());
+        _plane.Apply(Change.Update(Row with { Order = new() { DirectoryUrl = AcmeSettings.LetsEncrypt, Url = "order", PrivateKey = "" } }));
+        for (var failures = 1; failures <= 3; failures++)
+        {
+            _plane.Fail(Row, new AcmeException("stuck") { IsTransient = true });
+            Assert.That(Row.Order is null, Is.EqualTo(failures == 3));
+        }
+    }
+
+    [Test]
+    public void Early_retries_stop_after_four_orders_in_an_hour()
+    {
+        _plane.Deploy(Spec(Host));
+        _plane.Plan();
+        var start = _plane.Now;
+        for (var attempts = 1; attempts <= 4; attempts++)
+        {
+            _plane.Apply(Change.Update(CertificateRows.Failed(
+                CertificateRows.Attempting(Row, _plane.Now), new AcmeException("refused"), "wrong record", AcmeSettings.Default, _plane.Now)));
+            Assert.That(_plane.Plan().Unreachable, Has.Count.EqualTo(attempts < 4 ? 1 : 0));
+            _plane.Advance(TimeSpan.FromMinutes(1));
+        }
+        Assert.That(_plane.Plan().DueAt, Is.EqualTo(start.AddHours(1)));
+        _plane.Advance(start.AddHours(1) - _plane.Now);
+        Assert.That(_plane.Plan().Unreachable, Has.Count.EqualTo(1));
+    }
+
+    [Test]
+    public void The_limit_is_reported_together_with_an_earlier_error()
+    {
+        _plane.Deploy(Spec(Host));
+        _plane.Fail(_plane.Plan().Orders.Single() with { Attempts = [.. Enumerable.Repeat(_plane.Now, CertificatePlan.MaxAttempts)] });
+        _plane.Advance(TimeSpan.FromMinutes(1));
+        Assert.That(_plane.Plan().Orders, Is.Empty);
+        Assert.That(Row.Failure!.Error, Does.Contain("limit of 100 orders").And.EndWith("last error: refused"));
+        _plane.Advance(CertificateRows.AttemptWindow);
+        Assert.That(_plane.Plan().Orders.Single().Failure!.Count, Is.EqualTo(1));
+    }
+
+    [Test]
+    public void Staging_replaces_a_trusted_certificate_only_after_its_expiry()
+    {
+        Issued();
+        _plane.UseDirectory(AcmeSettings.LetsEncryptStaging);
+        _plane.Advance(TimeSpan.FromDays(60));
+        Assert.That((_plane.Plan().Orders.Count(), _plane.Plan().DueAt), Is.EqualTo((0, _plane.Now.AddDays(30))));
+        Assert.That(Row.Failure!.Error, Does.Contain("--acme-directory production"));
+        _plane.Advance(TimeSpan.FromDays(30));
+        _plane.Issue(_plane.Plan().Orders.Single());
+        Assert.That(State, Is.EqualTo(CertificateState.Staging));
+    }
+
+    [Test]
+    public void Only_ordered_certificates_outlive_their_namespace()
+    {
+        foreach (var (host, source) in new[] { (Host, CertificateSource.Acme), ("a.test", CertificateSource.Internal), ("b.test", CertificateSource.Secret) })
+            _plane.Apply(Change.Create(new DomainCertificate
+            {
+                Host = host, Namespace = "removed", Source = source, Current = new() { Source = source, NotAfter = _plane.Now.AddDays(1) },
+            }));
+        _plane.Plan();
+        Assert.That(_plane.State.All(StoredKinds.Certificates).Values.Single().Host, Is.EqualTo(Host));
+        _plane.Advance(TimeSpan.FromDays(1));
+        _plane.Plan();
+        Assert.That(Row, Is.Null);
+    }
+
+    [Test]
+    public void An_unused_certificate_may_never_expire()
+    {
+        _plane.Apply(Change.Create(new DomainCertificate
+        {
+            Host = Host, Current = new() { Source = CertificateSource.Acme, NotAfter = DateTimeOffset.MaxValue },
+        }));
+        Assert.That(_plane.Plan().DueAt, Is.EqualTo(DateTimeOffset.MaxValue));
     }
 
     private (Service Service, string? Chain) Issued()

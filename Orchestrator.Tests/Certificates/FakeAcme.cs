@@ -102,7 +102,8 @@ internal sealed class FakeAcme(TimeProvider time) : HttpMessageHandler
                 order.Validation = IsReachable ? "valid" : "invalid";
                 return Json(new { });
             case "authorization":
-                var challenge = new { type = "http-01", status = order.Validation, url = $"{Base}/challenge/{id}", error = new { detail = "Timeout" } };
+                object error = order.Validation == "invalid" ? new { detail = "Timeout" } : new { };
+                var challenge = new { type = "http-01", status = order.Validation, url = $"{Base}/challenge/{id}", error };
                 return Json(new { status = order.Validation, challenges = new[] { challenge } });
             case "finalize":
                 var csr = CertificateRequest.LoadSigningRequest(Base64Url.DecodeFromChars((string)payload!["csr"]!), HashAlgorithmName.SHA256);

@@ -191,6 +191,20 @@ public sealed class OwnCertificateTests
         Assert.That(CertificateStatuses.Of(_plane.State, Host, _plane.Now).State, Is.EqualTo(CertificateState.Valid));
     }
 
+    [TestCase(1, 2)]
+    [TestCase(2, 1)]
+    public void Services_that_share_a_host_get_the_certificate_that_expires_last(int first, int second)
+    {
+        foreach (var days in new[] { first, second })
+        {
+            _plane.PutSecret($"s{days}", Leaf(PublicKeyOf(Key), _plane.Now, _plane.Now.AddDays(days), Host) + Key);
+            _plane.Deploy(Spec($"{Host}/{days}", secrets: $"s{days}", name: $"web{days}"));
+            _plane.Advance(TimeSpan.FromMinutes(1));
+        }
+        _plane.Plan();
+        Assert.That(_plane.State.Row(Host)!.Current!.Origin, Is.EqualTo("s2"));
+    }
+
     [Test]
     public void A_namespace_has_a_limited_number_of_hosts()
     {

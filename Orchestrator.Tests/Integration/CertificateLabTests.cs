@@ -6,33 +6,41 @@ using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Integration;
 
-/// <summary>Three managers and a worker, at which DNS points. Pebble runs on the lab's client.</summary>
+/// <summary>Managers and a worker, at which DNS points. Pebble runs on the lab's client.</summary>
 [Category("Lab")]
 [NonParallelizable]
 internal sealed class CertificateLabTests
 {
-    private const int Worker = 4;
     private const string ClientAddress = "192.0.2.10";
     private const string First = "one.example.com";
     private const string Second = "two.example.com";
 
-    private static readonly int[] Hosts = [1, 2, 3, Worker];
+    [Test]
+    public Task Every_node_serves_a_certificate_that_is_replaced_under_load() => RunAsync(isFull: false);
 
     [Test]
-    public async Task Every_node_serves_a_certificate_that_survives_the_leader_and_renews_under_load()
+    [Category("Long")]
+    public Task Every_node_serves_a_certificate_that_survives_the_leader_and_renews_under_load() => RunAsync(isFull: true);
+
+    /// <param name="isFull">with three managers, a renewal that becomes due, and a leader that is killed</param>
+    private static async Task RunAsync(bool isFull)
     {
-        await using var cluster = await LabCluster.StartAsync(Client.Swarmnet, Hosts.Length, "process");
+        int[] hosts = isFull ? [1, 2, 3, 4] : [1, 2];
+        var worker = hosts[^1];
+        await using var cluster = await LabCluster.StartAsync(Client.Swarmnet, hosts.Length, "process");
         var lab = cluster.Lab;
-        (await cluster.RunAsync("node", "promote", "host2", "host3")).Succeeded();
-        foreach (var host in Hosts[..3])
+        if (isFull)
+            (await cluster.RunAsync("node", "promote", "host2", "host3")).Succeeded();
+        foreach (var host in hosts[..^1])
         {
-            await cluster.Daemon(host).WaitReachableAsync(3);
-            await File.AppendAllTextAsync($"{lab.Directory}/{host}/hosts", $"{lab.Address(Worker)} {First} {Second}\n");
+            if (isFull)
+                await cluster.Daemon(host).WaitReachableAsync(3);
+            await File.AppendAllTextAsync($"{lab.Directory}/{host}/hosts", $"{lab.Address(worker)} {First} {Second}\n");
         }
-        await using var names = NameServer.Start(lab.Client, ClientAddress, lab.Address(Worker));
+        await using var names = NameServer.Start(lab.Client, ClientAddress, lab.Address(worker));
         await using var pebble = await PebbleServer.StartAsync(new PebbleSetup(ClientAddress, 14000, 15000, $"{ClientAddress}:53")
         {
-            ValiditySeconds = 30, Prefix = [.. lab.RunIn(1)[..^2], "client"],
+            ValiditySeconds = isFull ? 30 : 86400, Prefix = [.. lab.RunIn(1)[..^2], "client"],
         });
         using var root = X509Certificate2.CreateFromPem(pebble.IssuingRoot);
         (await cluster.RunAsync("certificate", "settings", "--acme-directory", pebble.DirectoryUrl, "--acme-root", pebble.RootFile)).Succeeded();
@@ -48,7 +56,9 @@ internal sealed class CertificateLabTests
 
         // Each request verifies the certificate in a new handshake, so an expired one would fail it.
         var serials = new ConcurrentDictionary<(int Host, string Serial), bool>();
-        await Task.WhenAll(Hosts.Select(host => Eventually.Get(
+        foreach (var host in hosts)
+            serials[(host, (await GetAsync(host, First)).Serial)] = true;
+        var load = Task.WhenAll(hosts.Select(host => Eventually.Get(
             $"a renewed certificate on host{host}",
             async () =>
             {
@@ -58,6 +68,11 @@ internal sealed class CertificateLabTests
                 return serials.Keys.Count(key => key.Host == host);
             },
             count => count > 1)));
+        if (!isFull)
+            (await cluster.RunAsync("certificate", "renew", First)).Succeeded();
+        await load;
+        if (!isFull)
+            return;
 
         // The CA's DNS query shows that the order is stored and its challenge has started.
         var leader = await LeaderAsync();
@@ -67,12 +82,12 @@ internal sealed class CertificateLabTests
         names.BeforeAnswer = () => killed.Value;
         (await survivor.SwarmnetAsync("service", "update", "-d", "--domain-add", $"{Second}=8080", "web")).Succeeded();
         await Eventually.True("the CA's DNS query", () => killed.IsValueCreated);
-        await Eventually.Get("the certificate on the worker", () => GetAsync(Worker, Second), seen => seen.Error is null);
+        await Eventually.Get("the certificate on the worker", () => GetAsync(worker, Second), seen => seen.Error is null);
         Assert.That(pebble.Issued - issued, Is.EqualTo(1));
         await cluster.Daemon(leader).StartAgainAsync();
         await ExplainedAsync(ServedEverywhereAsync(Second));
 
-        Task ServedEverywhereAsync(string name) => Task.WhenAll(Hosts.Select(host =>
+        Task ServedEverywhereAsync(string name) => Task.WhenAll(hosts.Select(host =>
             Eventually.Get($"{name} on host{host}", () => GetAsync(host, name), seen => seen.Error is null)));
 
         async Task ExplainedAsync(Task wait)

@@ -94,7 +94,7 @@ internal sealed class AcmeConnection(HttpMessageHandler handler, TimeProvider ti
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw Unreachable($"no response within {RequestTimeout.Seconds} s");
+            throw Unreachable($"no response within {RequestTimeout.Seconds} s", isTimeout: true);
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -103,8 +103,11 @@ internal sealed class AcmeConnection(HttpMessageHandler handler, TimeProvider ti
                 : ""));
         }
 
-        AcmeException Unreachable(string reason) =>
-            new($"the leader cannot reach the CA at {target.Authority}: {reason}") { IsTransient = true };
+        AcmeException Unreachable(string reason, bool isTimeout = false) =>
+            new($"the leader cannot reach the CA at {target.Authority}: {reason}")
+            {
+                IsTransient = true, IsTimeout = isTimeout,
+            };
     }
 }
 

@@ -46,7 +46,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
                 await job.Life.CancelAsync();
         if (ServedCertificates.AccountOf(state) is not { } account)
             return null;
-        var (work, now) = (new AcmeWork(context, settings, account, _registration), context.Now);
+        var (work, now) = (new AcmeWork(context, settings, account, _registration, logger), context.Now);
         foreach (var row in plan.Orders)
             Start(row, MaxJobs, life => OrderAsync(work, row, life));
         foreach (var row in plan.RenewalChecks)

@@ -14,10 +14,12 @@ internal sealed record AcmeResponse(int Status, string Body, string Location, Ti
     public AcmeException ToException()
     {
         var isLimited = Status == 429 || TypeOf(Json) == "rateLimited";
+        // A response without an ACME problem type may come from a proxy, and says nothing about the order.
+        var isFromCa = Json["type"].Text.StartsWith(ProblemPrefix, StringComparison.Ordinal);
         return new AcmeException($"the CA responded with status {Status}: {Describe(Json)}")
         {
             Type = TypeOf(Json), Status = Status, RetryAfter = RetryAfter,
-            IsTransient = Status >= 500 || isLimited || TypeOf(Json) == "badNonce",
+            IsTransient = Status >= 500 || !isFromCa || isLimited || TypeOf(Json) == "badNonce",
         };
     }
 

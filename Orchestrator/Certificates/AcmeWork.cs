@@ -1,5 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -12,8 +13,8 @@ namespace Orchestrator.Certificates;
 /// <summary>The work for one host that needs the network. It stores each step, so it may be cancelled anywhere.
 /// </summary>
 /// <param name="registration">shared by all hosts: an account is registered once</param>
-internal sealed class AcmeWork(
-    CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration)
+internal sealed partial class AcmeWork(
+    CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration, ILogger logger)
 {
     /// <summary>How long a failing self-check delays an order. NAT or split DNS can make it fail for good.</summary>
     public static readonly TimeSpan SelfCheckPatience = TimeSpan.FromSeconds(20);
@@ -48,6 +49,13 @@ internal sealed class AcmeWork(
                 IsTransient = true,
             };
         }
+        catch (Exception e) when (e is not ProposalException && !ct.IsCancellationRequested)
+        {
+            LogUnexpected(logger, row.Host, e);
+            error = new($"unexpected {e.GetType().Name}: see the leader's log") { IsTransient = true };
+        }
+        // The client cannot tell a cancelled job from a timeout, and the former is not a failure.
+        ct.ThrowIfCancellationRequested();
         // The CA has lost the account. The next attempt registers the key again.
         if (error.Type == "accountDoesNotExist" && StoredAccount is { } stored)
             await context.ProposeAsync([Change.Update(stored with { Url = "" })], ct);
@@ -93,11 +101,6 @@ internal sealed class AcmeWork(
         if (CertificateSources.AcmeRefusal(settings, row.Host) is { } refusal)
             throw new AcmeException(refusal);
         var order = row.Order;
-        if (order is null && !await UpdateAsync(row.Host, stored =>
-            stored.Order is null && stored.Current == row.Current
-                ? CertificateRows.Attempting(stored, context.Now)
-                : null, ct))
-            return;
         using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
         using var accountKey = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
         var client = await OpenAsync(connection, accountKey, ct);
@@ -106,11 +109,15 @@ internal sealed class AcmeWork(
         {
             var replaces = client.HasRenewalInfo && row.Current is { } old && old.Origin == settings.DirectoryUrl
                 && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
+            if (!await UpdateAsync(row.Host, stored => stored.Order is null && stored.Current == row.Current
+                ? CertificateRows.Attempting(stored, context.Now)
+                : null, ct))
+                return;
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
             order = new AcmeOrder
             {
                 DirectoryUrl = settings.DirectoryUrl,
-                Url = await client.CreateOrderAsync(row.Host, replaces, ct),
+                Url = await client.CreateOrderAsync(row.Host, replaces, row.Failure?.Count ?? 0, ct),
                 PrivateKey = key.ExportPkcs8PrivateKeyPem(),
             };
             // An order that is not stored is never finalized, so it never yields a second certificate.
@@ -121,8 +128,11 @@ internal sealed class AcmeWork(
         {
             RenewalCheckAt = client.HasRenewalInfo ? context.Now : null,
         };
-        await UpdateAsync(
-            row.Host, stored => stored.Order == order ? CertificateRows.Issued(stored, issued) : null, ct);
+        // A request to renew may have dropped the order meanwhile.
+        await UpdateAsync(row.Host, stored =>
+            stored.Order == order || (stored.Order is null && stored.Current == row.Current)
+                ? CertificateRows.Issued(stored, issued)
+                : null, ct);
     }
 
     private async Task<AcmeClient> OpenAsync(AcmeConnection connection, ECDsa key, CancellationToken ct) =>
@@ -134,7 +144,9 @@ internal sealed class AcmeWork(
         try
         {
             var stored = StoredAccount ?? throw new AcmeException("the ACME account was replaced");
-            var next = stored with { Url = await client.RegisterAsync(settings, stored, ct), Email = settings.Email };
+            var next = await client.RegisterAsync(settings, stored, ct);
+            if (next.Email != settings.Email && await TryUpdateContactAsync(client, ct))
+                next = next with { Email = settings.Email };
             if (next != stored)
                 await context.ProposeAsync([Change.Update(next with { Meta = next.Meta.Touched(context.Now) })], ct);
         }
@@ -144,11 +156,26 @@ internal sealed class AcmeWork(
         }
     }
 
+    /// <summary>Certificates do not depend on the contact. The next order tries again.</summary>
+    private async Task<bool> TryUpdateContactAsync(AcmeClient client, CancellationToken ct)
+    {
+        try
+        {
+            await client.UpdateContactAsync(settings.Email, ct);
+            return true;
+        }
+        catch (AcmeException e) when (e.Type != "accountDoesNotExist")
+        {
+            LogContactKept(logger, e.Message);
+            return false;
+        }
+    }
+
     private IssuedCertificate Read(string host, AcmeOrder order, string chain)
     {
         var now = context.Now;
         if (chain.Length > MaxChainLength || PemBundle.ParseText(chain).Certificates is not [var leaf, .. var issuers])
-            throw new AcmeException("the CA sent no usable certificate chain");
+            throw new AcmeException("the CA sent no usable certificate chain") { IsTransient = true };
         if (leaf.PublicKey != PemBundle.ParseText(order.PrivateKey).Keys[0].PublicKey
             || !leaf.Names.Any(name => DomainName.Covers(name, host)))
             throw new AcmeException("the CA sent a certificate for another key or name");
@@ -193,4 +220,10 @@ internal sealed class AcmeWork(
         }
         throw new ProposalException(ProposalFailure.Overloaded, $"the certificate of {host} keeps being modified");
     }
+
+    [LoggerMessage(LogLevel.Warning, "cannot send --acme-email to the CA, which keeps the previous address: {Error}")]
+    private static partial void LogContactKept(ILogger logger, string error);
+
+    [LoggerMessage(LogLevel.Error, "unexpected error in the order for {Host}")]
+    private static partial void LogUnexpected(ILogger logger, string host, Exception error);
 }

@@ -10,8 +10,8 @@ namespace Orchestrator.Certificates;
 internal sealed record CertificateDemand(string Namespace, CertificateSource Source, OwnCertificate? Own)
 {
     /// <summary>
-    /// By host. If services share a host, a secret wins over ACME, and ACME over the internal CA. The oldest service
-    /// determines the namespace.
+    /// By host. If services share a host, a secret wins over ACME, and ACME over the internal CA. Among secrets, the
+    /// certificate that expires last wins. The oldest service determines the namespace.
     /// </summary>
     public static SortedDictionary<string, CertificateDemand> Of(StateSnapshot state)
     {
@@ -26,11 +26,14 @@ internal sealed record CertificateDemand(string Namespace, CertificateSource Sou
                 var demand = new CertificateDemand(service.Namespace, source,
                     source == CertificateSource.Secret ? OwnCertificates.Find(state, service.Spec, host) : null);
                 if (!demands.TryGetValue(host, out var other)
-                    || (other.Namespace == demand.Namespace && demand.Rank > other.Rank))
+                    || (other.Namespace == demand.Namespace && demand.IsBetterThan(other)))
                     demands[host] = demand;
             }
         return demands;
     }
+
+    private bool IsBetterThan(CertificateDemand other) =>
+        Rank > other.Rank || Own?.Certificate?.NotAfter > other.Own?.Certificate?.NotAfter;
 
     private int Rank => Own?.Certificate is not null ? 3 : Source switch
     {

@@ -16,6 +16,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     private const int BatchSize = 16;
 
     private static readonly TimeSpan PauseAfterError = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(1);
 
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan LongestSleep = TimeSpan.FromMinutes(10);
@@ -38,6 +39,13 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
             {
                 LogNotStored(logger, e.Message);
                 dueAt = context.Now + PauseAfterError;
+            }
+            catch (Exception e) when (e is not OperationCanceledException || !ct.IsCancellationRequested)
+            {
+                // Every leader has the same state, so an exception would end one daemon after another.
+                LogUnexpected(logger, e);
+                await Task.Delay(PauseAfterBug, context.Time, ct);
+                continue;
             }
             await WaitAsync(jobs, dueAt, ct);
         }
@@ -74,11 +82,24 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
             yield break;
         }
         foreach (var row in plan.Signatures)
+            yield return Change.Update(
+                Sign(ca, row, CertificateSources.SettingsOf(state), now) with { Meta = row.Meta.Touched(now) });
+    }
+
+    /// <returns>the row with a certificate or a failure</returns>
+    private static DomainCertificate Sign(
+        InternalCa ca, DomainCertificate row, AcmeSettings settings, DateTimeOffset now)
+    {
+        try
         {
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            var issued = PemCertificate.Parse(InternalAuthority.Issue(ca, row.Host, key, now))
-                .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem());
-            yield return Change.Update(CertificateRows.Issued(row, issued) with { Meta = row.Meta.Touched(now) });
+            return CertificateRows.Issued(row, PemCertificate.Parse(InternalAuthority.Issue(ca, row.Host, key, now))
+                .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem()));
+        }
+        catch (Exception e) when (e is ArgumentException or CryptographicException or InvalidDataException)
+        {
+            var error = new AcmeException($"the internal CA cannot sign the certificate: {e.Message}");
+            return CertificateRows.Failed(row, error, null, settings, now);
         }
     }
 
@@ -121,4 +142,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
 
     [LoggerMessage(LogLevel.Debug, "cannot store certificates, retrying: {Error}")]
     private static partial void LogNotStored(ILogger logger, string error);
+
+    [LoggerMessage(LogLevel.Error, "unexpected error with certificates, retrying in 1 minute")]
+    private static partial void LogUnexpected(ILogger logger, Exception error);
 }

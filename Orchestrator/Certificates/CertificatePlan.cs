@@ -12,11 +12,14 @@ internal sealed class CertificatePlan
 
     public const int MaxAttemptsAtOtherCa = 1000;
 
-    /// <summary>For each namespace.</summary>
+    /// <summary>For each namespace, and for all removed namespaces together.</summary>
     public const int MaxUnused = 500;
 
     /// <summary>Attempts of a due renewal in one window that do not wait for the namespace's limit.</summary>
     private const int FreeRenewalAttempts = 5;
+
+    /// <summary>No early retry follows this many orders in an hour: Let's Encrypt allows five failures.</summary>
+    private const int MaxAttemptsPerHour = 4;
 
     private static readonly TimeSpan KeptAfterExpiry = TimeSpan.FromDays(7);
 
@@ -46,8 +49,11 @@ internal sealed class CertificatePlan
             else
                 AddWork(old);
         }
-        foreach (var unused in rows.Values.Where(row => !demands.ContainsKey(row.Host)).GroupBy(row => row.Namespace))
-            Retire(unused, unused.Key.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(unused.Key));
+        foreach (var unused in rows.Values.Where(row => !demands.ContainsKey(row.Host)).GroupBy(row =>
+            row.Namespace.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(row.Namespace)
+                ? row.Namespace
+                : null))
+            Retire(unused, hasNamespace: unused.Key is not null);
     }
 
     /// <summary>Independent of each other. A changed row gets its work in the next plan.</summary>
@@ -73,16 +79,21 @@ internal sealed class CertificatePlan
     {
         if (row.Source == CertificateSource.Internal)
         {
-            if (CertificateRows.NeedsCertificate(row, _now))
-                Signatures.Add(row);
-            else
+            if (!CertificateRows.NeedsCertificate(row, _now))
                 WakeAt(row.Current!.RenewAt);
+            else if (row.Failure?.RetryAt > _now)
+                WakeAt(row.Failure.RetryAt);
+            else
+                Signatures.Add(row);
         }
         else if (row.Source == CertificateSource.Acme && CertificateSources.AcmeRefusal(_settings, row.Host) is null)
         {
             if (CertificateRows.NeedsOrder(row, _settings, _now))
             {
-                AddOrder(row);
+                if (CertificateSources.StagingRefusal(_settings, row, _now) is null)
+                    AddOrder(row);
+                else
+                    WakeAt(row.Current!.NotAfter);
                 return;
             }
             WakeAt(row.Current!.RenewAt);
@@ -100,7 +111,12 @@ internal sealed class CertificatePlan
         if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
         {
             WakeAt(failure.RetryAt);
-            if (failure.IsUnreachable)
+            if (!failure.IsUnreachable)
+                return;
+            if (row.Attempts.Length >= MaxAttemptsPerHour
+                && row.Attempts[^MaxAttemptsPerHour].AddHours(1) is var allowedAt && allowedAt > _now)
+                WakeAt(allowedAt);
+            else
                 Unreachable.Add(row);
             return;
         }
@@ -112,9 +128,8 @@ internal sealed class CertificatePlan
             return;
         }
         WakeAt(_now + TimeSpan.FromMinutes(1));
-        if (row.Failure is null)
-            Update(CertificateRows.Blocked(row, $"this namespace has reached its limit of {limit} orders in "
-                + $"{CertificateRows.AttemptWindow.Hours} hours; the order starts when the limit allows it", _now));
+        if (CertificateRows.AtLimit(row, limit, _now) is var next && next != row)
+            Update(next);
     }
 
     private bool IsRenewal(DomainCertificate row) =>
@@ -128,23 +143,37 @@ internal sealed class CertificatePlan
             .ThenByDescending(row => row.Current?.NotAfter))
         {
             var next = CertificateRows.Unused(old);
-            // A row with recent attempts stays, or removing services would reset the namespace's limit.
-            DateTimeOffset?[] ends =
-            [
-                next.Attempts.IsEmpty ? null : next.Attempts[^1] + CertificateRows.AttemptWindow,
-                kept < MaxUnused ? next.Current?.NotAfter + KeptAfterExpiry : null,
-                kept < MaxUnused ? next.Failure?.RetryAt : null,
-            ];
-            if (!hasNamespace || !(ends.Max() > _now))
+            if (!hasNamespace && next.Spare is { } spare)
+                next = next with { Current = spare, Spare = null };
+            var end = hasNamespace ? EndOf(next, hasRoom: kept < MaxUnused)
+                // A namespace that is created again would otherwise run into the CA's limit for duplicates.
+                : kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered ? ordered.NotAfter
+                : null;
+            if (!(end > _now))
             {
                 Changes.Add(Change.Delete(old));
                 continue;
             }
             kept++;
-            WakeAt(ends.Max());
+            WakeAt(end);
             if (next != old)
                 Update(next);
         }
+    }
+
+    /// <summary>Until when an unused row is kept.</summary>
+    private static DateTimeOffset? EndOf(DomainCertificate row, bool hasRoom)
+    {
+        var expiry = row.Current?.NotAfter;
+        // A row with recent attempts stays, or removing services would reset the namespace's limit.
+        DateTimeOffset?[] ends =
+        [
+            row.Attempts.IsEmpty ? null : row.Attempts[^1] + CertificateRows.AttemptWindow,
+            // A private CA may issue certificates that last until the year 9999.
+            !hasRoom ? null : expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry,
+            hasRoom ? row.Failure?.RetryAt : null,
+        ];
+        return ends.Max();
     }
 
     private void Update(DomainCertificate row) =>

@@ -6,6 +6,8 @@ namespace Orchestrator.Certificates;
 /// <summary>The transitions of one <see cref="DomainCertificate"/>. An unchanged row compares as equal. Pure.</summary>
 internal static class CertificateRows
 {
+    private const int MaxOrderFailures = 3;
+
     /// <summary>Attempts count against a namespace's limit for this long, as orders do at Let's Encrypt.</summary>
     public static readonly TimeSpan AttemptWindow = TimeSpan.FromHours(3);
 
@@ -13,7 +15,11 @@ internal static class CertificateRows
     private static readonly int[] BackoffMinutes = [1, 4, 15, 60, 240, 720, 1440];
 
     private static readonly TimeSpan ShortestCappedBackoff = TimeSpan.FromMinutes(15);
-    private static readonly TimeSpan LongestRetryAfter = TimeSpan.FromDays(8);
+    private static readonly TimeSpan LongestCappedBackoff = TimeSpan.FromHours(1);
+    private static readonly TimeSpan LongestRateLimit = TimeSpan.FromDays(8);
+
+    /// <summary>After this, a domain counts as abandoned. CAs block names that keep failing every hour.</summary>
+    private static readonly TimeSpan UrgentAfterExpiry = TimeSpan.FromDays(30);
 
     /// <summary>Follows what the services want, as far as that needs no new certificate.</summary>
     public static DomainCertificate Following(
@@ -40,8 +46,9 @@ internal static class CertificateRows
         if (row.Order is { } order && order.DirectoryUrl != settings.DirectoryUrl)
             row = row with { Order = null };
         return CertificateSources.AcmeRefusal(settings, row.Host) is { } refusal ? Blocked(row, refusal, now)
-            : NeedsOrder(row, settings, now) ? row
-            : row with { Failure = null };
+            : !NeedsOrder(row, settings, now) ? row with { Failure = null }
+            : CertificateSources.StagingRefusal(settings, row, now) is { } kept ? Blocked(row, kept, now)
+            : row;
     }
 
     /// <summary>The copy of a user's key is not kept.</summary>
@@ -65,7 +72,8 @@ internal static class CertificateRows
     {
         Current = certificate,
         Spare = certificate.Source == CertificateSource.Acme ? null
-            : row.Current?.Source == CertificateSource.Acme ? row.Current
+            : row.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
+                ? row.Current
             : row.Spare,
         Order = null,
         Failure = null,
@@ -83,25 +91,42 @@ internal static class CertificateRows
         DomainCertificate row, AcmeException error, string? hint, AcmeSettings settings, DateTimeOffset now)
     {
         var count = (row.Failure?.SettingsVersion == settings.Meta.Version ? row.Failure.Count : 0) + 1;
+        var retryAfter = error.RetryAfter ?? TimeSpan.Zero;
         var delay = TimeSpan.FromMinutes(BackoffMinutes[Math.Min(count, BackoffMinutes.Length) - 1]);
+        delay = Max(delay, Min(retryAfter, LongestCappedBackoff));
+        if (error is { IsTransient: true, IsRateLimit: false })
+            delay = Min(delay, LongestCappedBackoff);
         // A certificate that is about to expire gets several more attempts.
-        if (row.Current is { Source: CertificateSource.Acme } current && current.NotAfter > now)
-            delay = Min(delay, Max((current.NotAfter - now) / 4, ShortestCappedBackoff));
-        var demanded = Min(error.RetryAfter ?? TimeSpan.Zero, LongestRetryAfter);
+        if (row.Current?.NotAfter - now is { } left && left > -UrgentAfterExpiry)
+            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, ShortestCappedBackoff) : LongestCappedBackoff);
+        var demanded = error.IsRateLimit ? Min(retryAfter, LongestRateLimit) : TimeSpan.Zero;
         return row with
         {
-            Order = error.IsTransient ? row.Order : null,
+            Order = error.IsTransient && row.Order is { Failures: < MaxOrderFailures - 1 } order
+                ? order with { Failures = order.Failures + 1 }
+                : null,
             Failure = new CertificateFailure
             {
                 Error = hint is null ? error.Message : $"{hint}; {error.Message}",
                 At = now,
                 Count = count,
                 RetryAt = now + Max(delay, demanded),
-                IsRateLimited = error.IsRateLimit && demanded > TimeSpan.Zero,
+                IsRateLimited = demanded > TimeSpan.Zero,
                 IsUnreachable = hint is not null,
                 SettingsVersion = settings.Meta.Version,
             },
         };
+    }
+
+    /// <summary>Reports the namespace's limit, and keeps the last error and the count for the backoff.</summary>
+    public static DomainCertificate AtLimit(DomainCertificate row, int limit, DateTimeOffset now)
+    {
+        const string start = "this namespace has reached its limit";
+        var error = $"{start} of {limit} orders in {AttemptWindow.Hours} hours; the order starts when the limit "
+            + "allows it";
+        return row.Failure is not { Count: > 0 } last ? Blocked(row, error, now)
+            : last.Error.StartsWith(start, StringComparison.Ordinal) ? row
+            : row with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };
     }
 
     /// <summary>A failure that no retry can resolve.</summary>

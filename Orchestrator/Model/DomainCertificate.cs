@@ -34,8 +34,7 @@ public sealed record DomainCertificate : IStoreObject
     /// <summary>A user asked for a new certificate.</summary>
     [Key(8)] public bool IsRenewalRequested { get; init; }
 
-    /// <summary>When the recent ACME attempts started, oldest first. They count against the namespace's limit.
-    /// </summary>
+    /// <summary>When orders were last requested, oldest first. They count against the namespace's limit.</summary>
     [Key(9)] public ImmutableArray<DateTimeOffset> Attempts { get; init; } = [];
 
     public string Key => Host;
@@ -90,6 +89,9 @@ public sealed record AcmeOrder
 
     /// <summary>PEM, PKCS #8.</summary>
     [Key(2)] public required string PrivateKey { get; init; }
+
+    /// <summary>Failed attempts to complete this order.</summary>
+    [Key(3)] public int Failures { get; init; }
 
     public override string ToString() => Url;
 }

@@ -128,6 +128,19 @@ internal sealed class RouteCommandTests : RouteFixture
     }
 
     [Test]
+    public async Task Explain_and_doctor_warn_about_a_staging_certificate()
+    {
+        await SucceedAsync(Create("shop", "--domain shop.test=80"));
+        await AddTaskAsync("shop", 1, null);
+        await Host.ApplyAsync(Change.Create(new DomainCertificate
+        {
+            Host = "shop.test", Source = CertificateSource.Acme,
+            Current = new() { Source = CertificateSource.Acme, Origin = AcmeSettings.LetsEncryptStaging, NotAfter = DateTimeOffset.MaxValue },
+        }));
+        Assert.That(await DiagnoseAsync(), Has.All.Contain("from the staging CA").And.All.Contain("--acme-directory production"));
+    }
+
+    [Test]
     public async Task Gateway_update_edits_normalized_ranges()
     {
         await SucceedAsync("gateway update --trusted-proxy-add 10.0.0.0/8,2001:DB8::1 --proxy-protocol-add 192.0.2.1");

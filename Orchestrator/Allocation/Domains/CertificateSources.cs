@@ -35,6 +35,15 @@ internal static class CertificateSources
                 + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
             : null;
 
+    /// <returns>why the staging CA must not replace the row's certificate, or null</returns>
+    public static string? StagingRefusal(AcmeSettings settings, DomainCertificate row, DateTimeOffset now) =>
+        settings.DirectoryUrl == AcmeSettings.LetsEncryptStaging
+        && row.Current is { Source: not CertificateSource.Internal, Origin: not AcmeSettings.LetsEncryptStaging } kept
+        && kept.NotAfter > now
+            ? "the ACME directory is staging, whose certificates clients do not trust, so the current one is kept "
+                + "until it expires: use 'swarmnet certificate settings --acme-directory production'"
+            : null;
+
     public static string WildcardProblem(string host) =>
         $"a certificate for the wildcard {host} cannot be ordered by HTTP-01: provide one with --domain-certificate "
         + "SECRET, list each host with --domain, or use --domain-tls internal";

@@ -10,6 +10,9 @@ internal enum CertificateState
 
     Valid,
 
+    /// <summary>From Let's Encrypt's test CA, which clients do not trust.</summary>
+    Staging,
+
     /// <summary>Valid, but a user's certificate is close to its expiry, or a renewal is long overdue.</summary>
     Expiring,
 
@@ -76,6 +79,8 @@ internal static class CertificateStatuses
             return CertificateState.Failing;
         if (row.Current is not { } current || current.Source != row.Source)
             return CertificateState.Pending;
+        if (current.Origin == AcmeSettings.LetsEncryptStaging)
+            return CertificateState.Staging;
         var left = current.NotAfter - now;
         return left < ExpiryWarning && left < (current.NotAfter - current.NotBefore) / 6
             ? CertificateState.Expiring

@@ -87,7 +87,8 @@ internal sealed class CertificateEndpoints(ApiContext context)
             { Failure: { IsRateLimited: true, RetryAt: { } at } failure }
                 when at > now && failure.SettingsVersion == settings.Meta.Version =>
                 $"the CA's rate limit lasts until {at.ToString("u", CultureInfo.InvariantCulture)}",
-            { Source: CertificateSource.Acme } => CertificateSources.AcmeRefusal(settings, row.Host),
+            { Source: CertificateSource.Acme } => CertificateSources.AcmeRefusal(settings, row.Host)
+                ?? CertificateSources.StagingRefusal(settings, row, now),
             _ => null,
         };
         return refusal is not null
@@ -96,6 +97,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
             {
                 Meta = row.Meta.Touched(now),
                 IsRenewalRequested = true,
+                Order = row.Order is { Failures: > 0 } ? null : row.Order,
                 Failure = row.Failure is { RetryAt: not null } last ? last with { RetryAt = now } : row.Failure,
             };
     }

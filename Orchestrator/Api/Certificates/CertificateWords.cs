@@ -18,6 +18,7 @@ internal static class CertificateWords
     {
         CertificateState.Pending => "pending",
         CertificateState.Valid => "valid",
+        CertificateState.Staging => "staging",
         CertificateState.Expiring => "expiring",
         CertificateState.Failing => "failing",
         CertificateState.Expired => "expired",

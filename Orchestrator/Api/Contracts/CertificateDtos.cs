@@ -9,7 +9,7 @@ public sealed record CertificateDto
     /// <summary><c>acme</c>, <c>internal</c> or <c>secret</c>; <c>none</c> if unused and never issued.</summary>
     public string Source { get; set; } = "";
 
-    /// <summary>pending, valid, expiring, failing, expired or unused.</summary>
+    /// <summary>pending, valid, staging, expiring, failing, expired or unused.</summary>
     public string State { get; set; } = "";
 
     /// <summary>The names of the services that have the host.</summary>

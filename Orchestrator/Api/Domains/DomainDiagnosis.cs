@@ -110,7 +110,9 @@ internal static class DomainDiagnosis
         ? new Finding(
             problem.IsServed || problem.Status == RouteDto.CertificatePending ? Severity.Warn : Severity.Error, Check,
             $"{host.Route.Host}: {problem.Cause}",
-            problem.IsServed ? "HTTPS works until the current certificate expires" : "HTTPS clients get an error",
+            problem.Consequence ?? (problem.IsServed
+                ? "HTTPS works until the current certificate expires"
+                : "HTTPS clients get an error"),
             problem.Remedy)
         : null;
 

@@ -9,7 +9,11 @@ namespace Orchestrator.Api.Domains;
 
 /// <param name="Status">a constant of <see cref="RouteDto"/></param>
 /// <param name="IsServed">the route still works</param>
-internal sealed record RouteProblem(string Status, string Cause, string Remedy, bool IsServed = false);
+internal sealed record RouteProblem(string Status, string Cause, string Remedy, bool IsServed = false)
+{
+    /// <summary>Null if it follows from <see cref="IsServed"/>.</summary>
+    public string? Consequence { get; init; }
+}
 
 /// <summary>Whether the routes of a service can serve requests, as far as the state shows it. Pure.</summary>
 internal sealed class RouteHealth
@@ -81,6 +85,11 @@ internal sealed class RouteHealth
         return status.State switch
         {
             CertificateState.Valid => null,
+            CertificateState.Staging => new(RouteDto.CertificateFailed, "the certificate is from the staging CA",
+                "after testing, run swarmnet certificate settings --acme-directory production", IsServed: true)
+            {
+                Consequence = "HTTPS clients do not trust it",
+            },
             CertificateState.Pending or CertificateState.Unused => new(RouteDto.CertificatePending,
                 "the certificate has not been issued yet", "wait, or see swarmnet certificate ls", isServed),
             CertificateState.Expired => new(

@@ -25,15 +25,18 @@ public static class DomainName
         var name = (isWildcard ? text[2..] : text).ToLowerInvariant();
         try
         {
-            name = new IdnMapping().GetAscii(name.EndsWith('.') ? name[..^1] : name);
+            var idn = new IdnMapping();
+            name = idn.GetAscii(name.EndsWith('.') ? name[..^1] : name);
+            // Certificates apply the same mapping to the whole host, including the wildcard.
+            var host = idn.GetAscii(isWildcard ? $"*.{name}" : name);
+            return host.Length > MaxLength || IPAddress.TryParse(name, out _) || !name.Split('.').All(IsLabel)
+                ? null
+                : host;
         }
         catch (ArgumentException)
         {
             return null;
         }
-        return name.Length > MaxLength || IPAddress.TryParse(name, out _) || !name.Split('.').All(IsLabel) ? null
-            : isWildcard ? $"*.{name}"
-            : name;
     }
 
     public static bool IsWildcard(string host) => host.StartsWith('*');
