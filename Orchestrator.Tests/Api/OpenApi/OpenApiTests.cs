@@ -6,6 +6,7 @@ using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Registries;
+using Orchestrator.Security;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Rules;
@@ -117,6 +118,8 @@ public sealed class OpenApiTests
         node = node with { Description = node.Description with { EngineLabels = StringMap.Empty.AddRange([pushed.ToLabel()]) } };
         await _host.ApplyAsync(
             Change.Create(node),
+            Change.Create(new DomainCertificate { Host = "web", Source = CertificateSource.Internal }),
+            Change.Create(InternalAuthority.Create(ApiHost.Now().CreatedAt)),
             Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));
         await _host.PostAsync("/services/create", """
