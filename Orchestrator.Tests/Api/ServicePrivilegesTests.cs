@@ -353,6 +353,33 @@ public sealed class ServicePrivilegesTests
         AssertDenied(await _deployer.CreateAsync(Spec("app", service: $$""" "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":{{port}} }]} """)), "use host-port");
     }
 
+    [TestCase(443, "api.test:2376", "shop.test", true)]
+    [TestCase(80, "api.test:2376", "shop.test", true)]
+    [TestCase(2376, "api.test:80", "shop.test", true)]
+    [TestCase(2376, "api.test:443", "shop.test", false)]
+    [TestCase(2376, "API.test.:443", "shop.test,api.test/x", true)]
+    [TestCase(2376, "api.shop.test:2376", "*.shop.test", true)]
+    [TestCase(2376, "api.eu.shop.test:2376", "*.shop.test", false)]
+    [TestCase(2376, "[2001:db8::1]:2376", "shop.test", false)]
+    public async Task A_domain_on_the_port_or_name_of_the_api_needs_host_ports(int port, string address, string domains, bool isDenied)
+    {
+        _host.Context.TlsPort = port;
+        await _host.ApplyAsync(Change.Update(_host.State.Access! with { Addresses = [address] }));
+        var response = await _deployer.CreateAsync(Spec("app", service: Label("domain", domains)));
+        if (isDenied)
+            AssertDenied(response, "use host-port");
+        else
+            Expect(201, response);
+    }
+
+    [Test]
+    public async Task A_redirect_from_the_name_of_the_api_needs_host_ports()
+    {
+        await _host.ApplyAsync(Change.Update(_host.State.Access! with { Addresses = ["api.test:2376"] }));
+        Expect(201, await _deployer.CreateAsync(Spec("app", service: Label("domain", "shop.test"))));
+        AssertDenied(await _host.EditAsync(_deployer, "app", spec => spec["Labels"]!["swarmnet.domain.redirect"] = "api.test"), "use host-port");
+    }
+
     [Test]
     public async Task Only_a_new_source_makes_a_sidecar_write_the_access_settings()
     {

@@ -24,6 +24,7 @@ internal static class HostNeeds
     private const string Privileged = "privileged";
     private const string Capability = "capability";
     private const string Device = "device";
+    private const string HostPort = "host-port";
     private const uint LastSystemPort = 1023;
     private const uint Http = 80;
     private const uint Https = 443;
@@ -56,6 +57,7 @@ internal static class HostNeeds
         .. OfLogs(spec.Template.LogDriver),
         .. OfReservations(spec.Template.Resources?.Reservations, state),
         .. OfPorts(spec.Endpoint?.Ports ?? [], state, apiPort),
+        .. OfDomains(spec, state, apiPort),
     ];
 
     /// <summary>Other drivers attach to the host's interfaces, and their options configure them.</summary>
@@ -155,6 +157,22 @@ internal static class HostNeeds
         return ports.Select(port => OfPort(port, reserved)).OfType<HostNeed>();
     }
 
+    /// <summary>The gateway takes both web ports of every node, and gets a certificate for each host.</summary>
+    private static IEnumerable<HostNeed> OfDomains(ServiceSpec spec, StateSnapshot state, int? apiPort)
+    {
+        if (!GatewayOptions.Domains.IsSet(spec))
+            yield break;
+        if (ClusterPorts(state).Append((uint)(apiPort ?? 0)).FirstOrDefault(own => own is Http or Https)
+            is > 0 and var port)
+            yield return new(HostPort, $"a domain, which takes port {port} from the cluster's own listener");
+        foreach (var address in state.Access?.Addresses ?? [])
+        {
+            var host = DomainName.Parse(address.Split(':')[0]);
+            if (host is not null && GatewayOptions.RoutesOf(spec).Any(route => DomainName.Covers(route.Host, host)))
+                yield return new(HostPort, $"a domain that matches the API's address {host}");
+        }
+    }
+
     private static HostNeed? OfPort(PortConfig port, uint[] reserved)
     {
         var (first, last) = (port.Published, Math.Max(port.Published, port.PublishedEnd));
@@ -162,7 +180,7 @@ internal static class HostNeeds
             return null;
         var isWeb = first == last && first is Http or Https;
         return (first <= LastSystemPort && !isWeb) || reserved.Any(own => own >= first && own <= last)
-            ? new("host-port", first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
+            ? new(HostPort, first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
             : null;
     }
 
