@@ -107,6 +107,8 @@ public sealed class DomainUpdateTests
 
     [TestCase("domain=a.test domain.port=81", "domain=a.test,b.test domain.port=82", "domain=a.test,b.test domain.port=81")]
     [TestCase("domain=a.test=81", "domain=a.test=82", "domain=a.test=81")]
+    [TestCase("domain=a.test=81,b.test,c.test=81", "domain=d.test=83,B.test=82,a.test=82", "domain=d.test=83,b.test,a.test=81")]
+    [TestCase("", "domain=a.test allow-from=api", "")]
     [TestCase("", "domain=a.test http.retries=0 priority=1", "priority=1")]
     public void An_automatic_rollback_restores_the_options_that_the_old_tasks_need(string before, string update, string after)
     {
@@ -123,6 +125,41 @@ public sealed class DomainUpdateTests
         _plane.UpdateService(_id, spec => spec with { Endpoint = null, Labels = Labels("domain=a.test") });
         FailUpdate();
         Assert.That((Service.Spec.Labels.Count, Service.IngressPorts.Single().Published), Is.EqualTo((0, 80u)));
+    }
+
+    [Test]
+    public void An_automatic_rollback_restores_the_mesh_port_and_keeps_an_enforceable_policy()
+    {
+        Start("http.port=81", OnNetwork);
+        Update("http.port=82 http.retries=0 allow-from=api", image: "app:2");
+        FailUpdate();
+        Assert.That(Service.Spec.Labels, Is.EqualTo(Labels("http.port=81 http.retries=0 allow-from=api")));
+    }
+
+    [TestCase("", "allow-from=api bandwidth-in=1mbit bandwidth-out=1mbit priority=1", "priority=1")]
+    [TestCase("domain=a.test allow-from=api", "allow-from=other", "domain=a.test allow-from=api")]
+    public void A_rollback_to_tasks_without_networks_restores_their_policy(string before, string update, string after)
+    {
+        Start(before);
+        _plane.UpdateService(_id, spec => OnNetwork(spec) with { Labels = Labels(update) });
+        FailUpdate();
+        Assert.That(Service.Spec.Labels, Is.EqualTo(Labels(after)));
+    }
+
+    [Test]
+    public void A_forced_update_moves_the_tasks_of_an_older_version_to_the_ingress_network([Values] bool isInFirstRevision)
+    {
+        var old = Start("");
+        var spec = Service.Spec with { Labels = Labels("domain=a.test=80") };
+        var first = _plane.State.Revision(_id, 1)!;
+        _plane.Apply(
+            Change.Update(Service with { Spec = spec, Revision = isInFirstRevision ? 1u : 2u }),
+            isInFirstRevision ? Change.Update(first with { Spec = spec }) : Change.Create(first with { Number = 2, Spec = spec }));
+        Assert.That(Finish(), Is.EqualTo(old));
+
+        _plane.UpdateService(_id, stored => stored with { Template = stored.Template with { ForceUpdate = 1 } });
+        Assert.That(Finish().Intersect(old), Is.Empty);
+        Assert.That(_plane.Running(_id).Select(task => task.Addresses.Single().Network), Has.All.EqualTo(_plane.State.IngressNetwork!.Id));
     }
 
     private static ServiceSpec OnNetwork(ServiceSpec spec) =>

@@ -26,6 +26,8 @@ internal sealed class RouteValidationTests : RouteFixture
     [TestCase("--domain a.test --domain-basic-auth users", "secret users not found")]
     [TestCase("--domain a.test --domain-basic-auth admin:word", "takes the name of a secret")]
     [TestCase("--domain a.test --domain-certificate pem", "secret pem not found")]
+    [TestCase("--domain a.test --label swarmnet.domain.basic-auth=", "invalid value '': expected the name of a secret")]
+    [TestCase("--domain a.test --label swarmnet.domain.header=Link:a\nlink:b", "header Link is listed twice")]
     public async Task Options_that_cannot_work_are_refused(string flags, string message) =>
         Assert.That(await RefusalAsync(Create("shop", flags)), Does.Contain(message));
 
@@ -128,6 +130,47 @@ internal sealed class RouteValidationTests : RouteFixture
         await SucceedAsync(Create("one", "--domain A.test --domain b.test/x=81 --domain bücher.test --domain-allow-ip 10.0.0.1"));
         await SucceedAsync(Update("one", "--domain-rm a.test. --domain-rm xn--bcher-kva.test --domain-add B.test/x/=82 --domain-allow-ip-rm 10.0.0.1/32"));
         Assert.That((LabelOf("one", "domain"), LabelOf("one", "domain.allow-ip")), Is.EqualTo(("B.test/x/=82", (string?)null)));
+    }
+
+    [Test]
+    public async Task A_removal_splits_its_value_as_an_addition_does()
+    {
+        await SucceedAsync(Create("one", "--domain a.test,b.test,c.test --domain-header A:1,B --domain-header B:2 --allow-from x,y"));
+        var outcome = await SucceedAsync(Update("one", "--domain-rm a.test,C.test,d.test --domain-header-rm A:1,B --allow-from-rm x,z"));
+        Assert.That((LabelOf("one", "domain"), LabelOf("one", "domain.header"), LabelOf("one", "allow-from")), Is.EqualTo(("b.test", "B:2", "y")));
+        Assert.That(outcome.Error, Does.Contain("--domain-rm d.test: one has no matching entry").And.Contain("--allow-from-rm z: "));
+    }
+
+    [Test]
+    public async Task A_removal_of_shared_volumes_splits_its_value()
+    {
+        await SucceedAsync(Create("one", "--volumes-from a,b,c"));
+        await SucceedAsync(Update("one", "--volumes-from-rm a,c"));
+        Assert.That(LabelOf("one", "volumes-from"), Is.EqualTo("b"));
+    }
+
+    [TestCase("--domain-allow-ip-add 10.0.0.1", "--domain-allow-ip-rm 10.0.0.1", "accept every client address")]
+    [TestCase("--domain-basic-auth users", "--label-rm swarmnet.domain.basic-auth", "require no login")]
+    public async Task Opening_a_site_gets_a_warning(string restrict, string open, string warning)
+    {
+        await CreateSecretAsync("users", Passwords);
+        await SucceedAsync(Create("one", "--domain a.test"));
+        Assert.That((await SucceedAsync(Update("one", restrict))).Error, Does.Not.Contain("Warning"));
+        Assert.That((await SucceedAsync("service rollback -d one")).Error, Does.Contain(warning));
+        await SucceedAsync(Update("one", restrict));
+        Assert.That((await SucceedAsync(Update("one", open))).Error, Does.Contain(warning));
+        await SucceedAsync(Update("one", restrict));
+        Assert.That((await SucceedAsync(Update("one", $"{open} --domain-rm a.test"))).Error, Does.Not.Contain("Warning"));
+    }
+
+    [TestCase("--domain *.test")]
+    [TestCase("--domain a.example --domain-redirect *.test")]
+    public async Task Only_the_default_namespace_may_have_a_wildcard_under_a_single_label(string flags)
+    {
+        await Host.CreateNamespaceAsync("team");
+        Assert.That(await RefusalAsync($"--namespace team {Create("one", flags)}"), Does.Contain("use a wildcard such as *.team.test"));
+        await SucceedAsync($"--namespace team {Create("one", "--domain *.team.test")}");
+        await SucceedAsync(Create("one", flags));
     }
 
     [Test]

@@ -8,13 +8,15 @@ namespace Orchestrator.Allocation.Domains;
 /// <summary>Derives the proxy's view of a service from its options. Pure.</summary>
 internal static class HttpServices
 {
+    private const string NoClient = "0.0.0.0/32";
+
     /// <returns>null if the service has neither a domain nor a mesh port</returns>
     public static HttpService? Of(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
         if (!GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
             return null;
-        var rate = HttpOptions.RateLimit.Of(spec);
+        var (rate, clients) = (HttpOptions.RateLimit.Of(spec), GatewayOptions.AllowedClients.Of(spec));
         return new HttpService
         {
             Routes = RoutesOf(state, service),
@@ -34,10 +36,11 @@ internal static class HttpServices
                 RedirectsToHttps = GatewayOptions.HttpsRedirect.Of(spec),
                 StripsPrefix = GatewayOptions.StripPrefix.Of(spec),
                 ResponseHeaders = GatewayOptions.Headers.Of(spec),
-                BasicAuth = GatewayOptions.BasicAuth.Of(spec) is { Length: > 0 } name
-                    ? SecretText(state, service.Namespace, name) ?? ""
+                // An invalid restriction, stored by a version that did not know the label, admits nobody.
+                BasicAuth = GatewayOptions.BasicAuth.IsSet(spec)
+                    ? SecretText(state, service.Namespace, GatewayOptions.BasicAuth.Of(spec)) ?? ""
                     : null,
-                AllowedClients = GatewayOptions.AllowedClients.Of(spec),
+                AllowedClients = clients.IsEmpty && GatewayOptions.AllowedClients.IsSet(spec) ? [NoClient] : clients,
                 StickyCookie = GatewayOptions.StickyCookie.Of(spec),
             },
             Split = CanarySplit.Of(state, service),

@@ -22,20 +22,34 @@ internal static class RouteAdmission
         if ((GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
             ?? (changesAuth ? DomainSecrets.BasicAuthProblem(state, spec) : null)) is { } problem)
             return new(problem);
-        if (!RouteIndex.IsAffected(old, wanted))
-            return null;
-        var index = RouteIndex.Of(state);
-        if (index.ConflictOf(wanted) is { } conflict)
-            return Describe(state, wanted, conflict);
-        return LoopOf(index, wanted) is { } loop ? new(loop) : null;
+        return RouteIndex.IsAffected(old, wanted) ? CheckRoutes(state, wanted) : null;
     }
 
-    private static string? NetworkProblem(StateSnapshot state, ServiceSpec spec) =>
+    /// <summary>Checks a stored service: older versions stored these labels without knowing them.</summary>
+    /// <returns>why the service would be refused today, or null</returns>
+    public static string? StoredProblem(StateSnapshot state, Service service) =>
+        GatewayRules.InvalidLabels(service.Spec.Labels).FirstOrDefault() ?? GatewayRules.Problem(service.Spec)
+        ?? NetworkProblem(state, service.Spec) ?? CheckRoutes(state, service)?.Message;
+
+    public static string? NetworkProblem(StateSnapshot state, ServiceSpec spec) =>
         !spec.Template.Networks.IsEmpty && (GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec))
         && state.NetworksOf(spec).IsEmpty
             ? "--domain and --http-port require an overlay network, because the proxy cannot reach tasks on the "
                 + "networks of other drivers: add one with --network"
             : null;
+
+    private static RouteRefusal? CheckRoutes(StateSnapshot state, Service wanted)
+    {
+        // It would keep all other namespaces from every name directly under that label.
+        if (wanted.Namespace.Length > 0 && GatewayOptions.RoutesOf(wanted.Spec)
+            .FirstOrDefault(route => route.Host.Split('.') is ["*", _]) is { } broad)
+            return new($"the wildcard {broad.Host} covers a whole top-level domain, which only the namespace "
+                + $"{Namespaces.Default} may do: use a wildcard such as *.{wanted.Namespace}{broad.Host[1..]}");
+        var index = RouteIndex.Of(state);
+        if (index.ConflictOf(wanted) is { } conflict)
+            return Describe(state, wanted, conflict);
+        return LoopOf(index, wanted) is { } loop ? new(loop) : null;
+    }
 
     private static RouteRefusal Describe(StateSnapshot state, Service wanted, RouteConflict conflict)
     {

@@ -68,17 +68,21 @@ internal sealed class ServiceEndpoints(ApiContext context)
         RequireKnown(http.Argument("rollback"), "rollback", "previous", "none");
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         var answer = new ServiceUpdateResponseDto();
+        var before = manager.State;
+        var stored = Lookups.Service(before, target.Name);
         if (http.Argument("rollback") == "previous")
         {
             await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
+            if (manager.State.Service(stored.Id) is { } restored
+                && ExposureWarnings.Of(restored.Spec, before).ToArray() is [_, ..] warnings)
+                answer.Warnings = warnings;
         }
         else
         {
-            KeptDetails.Keep(body, Lookups.Service(manager.State, target.Name).Spec);
+            KeptDetails.Keep(body, stored.Spec);
             var spec = ServiceSpecMapper.Read(body);
-            var before = manager.State;
             await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http), http.RequestAborted);
-            answer.Warnings = SpecWarnings.Of(spec, before);
+            answer.Warnings = SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before);
         }
         await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
     }

@@ -15,8 +15,9 @@ internal static class AllowFromFlag
         Removed = "an allowed service; removing the last one leaves none, and removing none allows all",
         Parse = text => OptionTypes.SplitItems(Option.Type.Normalize(text), allowsCommas: false),
         Key = item => item.ToLowerInvariant(),
-        Means = (text, item) => OptionTypes.SplitItems(text, allowsCommas: false).Any(removed =>
-            removed.Equals(removed.Contains(':') ? item : item.Split(':')[0], StringComparison.OrdinalIgnoreCase)),
+        Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
+        Means = (text, item) =>
+            text.Equals(text.Contains(':') ? item : item.Split(':')[0], StringComparison.OrdinalIgnoreCase),
         Get = Read,
         Set = Write,
     };

@@ -66,6 +66,9 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
     /// <summary>Whether a text given to --X-rm means a value; by default when it is its key.</summary>
     public Func<string, T, bool>? Means { get; init; }
 
+    /// <summary>Splits a text given to --X-rm, if --X-add takes several values in one text.</summary>
+    public Func<string, string[]>? Split { get; init; }
+
     protected override void Add(Invocation run, string flag, ServiceSpecDto spec)
     {
         var added = run.ParseEach(flag, Parse).SelectMany(values => values).ToList();
@@ -85,7 +88,7 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
 
     protected override void Remove(Invocation run, string flag, ServiceSpecDto spec)
     {
-        var texts = run.List(flag);
+        var texts = run.List(flag).SelectMany(text => Split?.Invoke(text) is [_, ..] items ? items : [text]).ToList();
         if (texts.Count == 0)
             return;
         var (values, means) = (Get(spec) ?? [], Means ?? ((text, value) => Key(value) == text));

@@ -74,6 +74,7 @@ internal static class ListFlags
             Removed = "the shared volumes of a service",
             Parse = text => [text],
             Key = source => source.Split(':')[0],
+            Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
             Means = (text, source) => text.Split(':')[0] == source.Split(':')[0],
             Get = spec => spec.Labels?.GetValueOrDefault(ServiceOptions.VolumesFrom.Label)
                 ?.Split(',', StringSplitOptions.TrimEntries),

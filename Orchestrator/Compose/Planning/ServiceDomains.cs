@@ -20,6 +20,9 @@ internal static class ServiceDomains
             if ((GatewayRules.Owns(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
+        // The preview may have to omit these labels, so the managers would see them too late.
+        foreach (var problem in GatewayRules.InvalidLabels(labels))
+            service.Error(Labels, problem);
         labels = WithCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
         CheckPasswords(labels, service, stack);
         CheckRoutes(labels, service, stack);

@@ -82,14 +82,15 @@ public static class GatewayOptions
     public static readonly ServiceOption<ImmutableArray<ResponseHeader>> Headers = new(
         "swarmnet.domain.header", ItemList("header", ParseHeader, "NAME: VALUE", MaxItems, allowsCommas: true) with
         {
-            ItemKey = item => item.Split(':')[0].ToLowerInvariant(),
+            ItemKey = item => item.Split(':')[0].Trim().ToLowerInvariant(),
         })
     {
         Flag = "--domain-header",
         Help = "Response header to set, as 'NAME: VALUE'; an empty value removes the header",
     };
 
-    public static readonly ServiceOption<string> BasicAuth = new("swarmnet.domain.basic-auth", Text("secret"))
+    public static readonly ServiceOption<string> BasicAuth = new(
+        "swarmnet.domain.basic-auth", new OptionType<string>("secret", ParseSecretName) { Empty = "" })
     {
         Flag = "--domain-basic-auth",
         Help = "Secret with an htpasswd file whose users may access the domains; an empty value removes it",
@@ -190,6 +191,10 @@ public static class GatewayOptions
         && name.ToLowerInvariant() is not ("connection" or "content-length" or "transfer-encoding" or "upgrade")
             ? new ResponseHeader { Name = name, Value = value }
             : null;
+
+    /// <summary>An empty label, as from an unset variable in a Compose file, must not mean an open site.</summary>
+    private static ParsedValue<string> ParseSecretName(string text) =>
+        text.Trim() is { Length: > 0 } name ? new(name) : new("", "the name of a secret");
 
     private static bool IsToken(string text) =>
         text.Length is > 0 and <= 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c));

@@ -16,6 +16,11 @@ public static class GatewayRules
     public static bool DependsOnProxy(string label) =>
         Owns(label) || CanaryOptions.All.Any(option => option.Label == label);
 
+    /// <returns>an error for each option of <see cref="DependsOnProxy"/> whose value is invalid</returns>
+    public static IEnumerable<string> InvalidLabels(IReadOnlyDictionary<string, string> labels) => labels
+        .Where(label => DependsOnProxy(label.Key))
+        .Select(label => ServiceOptions.Find(label.Key)!.Validate(label.Value)).OfType<string>();
+
     /// <returns>80 or 443 if one of the ports is or may become that TCP port of a node, otherwise 0</returns>
     public static uint GatewayPortIn(IEnumerable<PortConfig> ports) => ports
         .Where(port => port is { Protocol: PortProtocol.Tcp, Published: > 0 })
@@ -78,6 +83,10 @@ public static class GatewayRules
             && GatewayOptions.Redirects.Of(spec).FirstOrDefault(route => route.RedirectTo.Length == 0) is { } redirect)
             return $"--domain-redirect {redirect.Host} would lead to the first domain, {first.Host}, which is a "
                 + $"wildcard: name the target, as in {redirect.Host}=HOST";
+        if (GatewayOptions.Headers.Of(spec).CountBy(header => header.Name, StringComparer.OrdinalIgnoreCase)
+            .FirstOrDefault(name => name.Value > 1).Key is { } repeated)
+            return $"header {repeated} is listed twice in {GatewayOptions.Headers.Label}: list it once, with its "
+                + "values separated by commas";
         if (GatewayOptions.StripPrefix.Of(spec) && domains.All(route => route.Path.Length == 0))
             return "--domain-strip-prefix requires a domain with a path, such as example.com/api";
         return GatewayPortIn(spec.Endpoint?.Ports ?? []) is > 0 and var port

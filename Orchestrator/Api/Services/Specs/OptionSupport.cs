@@ -14,16 +14,19 @@ internal static class OptionSupport
         var state = manager.State;
         if (spec.Template.Container.Profiles is not null)
             ClusterLevel.Require(manager, Formats.Teams, "seccomp, AppArmor and SELinux settings");
+        var stored = state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in OptionRules.Active(spec))
         {
-            var ability = option.RequiredNetworkAbility;
-            // An older node that joined later must not block other changes to the service.
-            if (ability != AgentAbilities.None && state.ServiceNamed(spec.Name) is { } stored
-                && OptionRules.Active(stored.Spec).Contains(option))
+            var (ability, isHttp) = (option.RequiredNetworkAbility, GatewayRules.Owns(option.Label));
+            var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
+            // A label that an older version stored without knowing it must not block other changes to the service.
+            if ((ability != AgentAbilities.None || isHttp) && wasActive
+                && option.TextIn(stored!) == option.TextIn(spec))
                 continue;
             var subject = $"services with label {option.Label}";
-            ClusterLevel.Require(manager, option.RequiredFormat, subject);
-            if (ability != AgentAbilities.None
+            ClusterLevel.Require(manager, isHttp ? Formats.Gateway : option.RequiredFormat, subject);
+            // Nor must an older node that joined later.
+            if (ability != AgentAbilities.None && !wasActive
                 && state.Nodes.Values.FirstOrDefault(node => Lacks(node, ability)) is { } older)
                 throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
                     + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
