@@ -11,8 +11,12 @@ internal static class DeferredLabels
     public static ServiceSpecDto Without(ServiceSpecDto known, ServiceSpecDto wanted, StackSteps steps)
     {
         var labels = (known.Labels ?? ImmutableDictionary<string, string>.Empty).ToImmutableDictionary();
+        // The stored secret stands in for a new one, so that the managers do not warn of an open site.
+        var stored = steps.Services.First(step => step.Name == wanted.Name).Before?.Spec.Labels;
         if (IsNew(GatewayOptions.BasicAuth.Read(labels)))
-            labels = labels.Remove(GatewayOptions.BasicAuth.Label);
+            labels = GatewayOptions.BasicAuth.Read(stored) is { Length: > 0 } previous
+                ? labels.SetItem(GatewayOptions.BasicAuth.Label, previous)
+                : labels.Remove(GatewayOptions.BasicAuth.Label);
         // New content may be what makes a certificate match a new host.
         var defersCertificate = GatewayOptions.Certificates.Read(labels)
             .Any(name => IsNew(name) || Has(name, FileStepKind.Replace));

@@ -17,6 +17,21 @@ internal static class StackConflicts
         .. Services(plan, state),
     ];
 
+    /// <summary>The services that wait for one that does not change, or for each other.</summary>
+    /// <param name="steps">with the managers' responses</param>
+    public static IEnumerable<ComposeProblem> Deadlocks(StackPlan plan, StackSteps steps)
+    {
+        var applied = steps.Services.Where(step => step.InTheWay is null && step.IsChange).Select(step => step.Name)
+            .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        while (steps.Services.FirstOrDefault(step =>
+            !applied.Contains(step.Name) && step.WaitsFor.Any(applied.Contains)) is { } next)
+            applied.Add(next.Name);
+        return plan.Services.Zip(steps.Services, (planned, step) => (planned, step))
+            .Where(pair => pair.step.InTheWay is not null && !applied.Contains(pair.step.Name))
+            .Select(pair => Error(pair.planned.Place, $"services.{pair.planned.Key}: {pair.step.InTheWay}"));
+    }
+
     private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
     {
         foreach (var (name, request, place) in plan.Networks)

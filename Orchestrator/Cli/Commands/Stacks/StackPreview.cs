@@ -22,6 +22,7 @@ internal static class StackPreview
         ComposeFiles.Tell(run, conflicts[false]);
         if (conflicts[true].Any())
             throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]]);
+        RefuseConflicts([.. StackRoutes.Conflicts(plan, steps)]);
         var services = ImmutableArray.CreateBuilder<ServiceStep>(steps.Services.Length);
         var refusals = new List<ComposeProblem>();
         var exitCode = ExitCode.Ok;
@@ -37,9 +38,17 @@ internal static class StackPreview
                 refusals.Add(new ComposeProblem(planned.Place, $"services.{planned.Key}: {e.Message}", IsError: true));
                 exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
             }
-        return refusals.Count == 0
-            ? steps with { Services = services.ToImmutable() }
-            : throw ComposeFiles.Refusal(exitCode, refusals);
+        if (refusals.Count > 0)
+            throw ComposeFiles.Refusal(exitCode, refusals);
+        steps = steps with { Services = services.ToImmutable() };
+        RefuseConflicts([.. StackConflicts.Deadlocks(plan, steps)]);
+        return steps;
+    }
+
+    private static void RefuseConflicts(List<ComposeProblem> conflicts)
+    {
+        if (conflicts.Count > 0)
+            throw ComposeFiles.Refusal(ExitCode.Conflict, conflicts);
     }
 
     /// <summary>The managers look at it as if it were sent.</summary>
@@ -59,7 +68,7 @@ internal static class StackPreview
         catch (CliException e) when (e.ExitCode == ExitCode.Conflict && IsOfStack(e, step, steps))
         {
             // A port, say, that the other one is about to give up.
-            return step with { InTheWay = e.Message };
+            return step with { InTheWay = e.Message, WaitsFor = [.. e.ConflictsWith] };
         }
     }
 

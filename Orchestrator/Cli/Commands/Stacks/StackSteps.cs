@@ -124,6 +124,9 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
     /// <summary>Why they did not: another service of the stack has what this one is to get.</summary>
     public string? InTheWay { get; init; }
 
+    /// <summary>The services that <see cref="InTheWay"/> is about.</summary>
+    public ImmutableArray<string> WaitsFor { get; init; } = [];
+
     public string Name => Wanted.Name ?? "";
 
     public bool IsChange => Change is not { Changes.Count: 0 };
