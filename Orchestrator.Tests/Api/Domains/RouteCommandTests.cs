@@ -110,7 +110,9 @@ internal sealed class RouteCommandTests : RouteFixture
         Assert.That(await DiagnoseAsync(), Has.All.Contain("has a problem on manager1: its ports are taken: tcp/443 nginx (812)")
             .And.All.Contain("no ready task").And.All.Contain("the certificate has not been issued yet"));
         await SetNetworkingAsync(new NodeNetworking { ProxyError = "the proxy exited" });
-        Assert.That(await DiagnoseAsync(), Has.All.Contain("on manager1: the proxy exited"));
+        var outputs = await DiagnoseAsync();
+        Assert.That(outputs[0], Does.Contain("on manager1: the proxy reports an error").And.Not.Contain("exited"));
+        Assert.That(outputs[1], Does.Contain("on manager1: the proxy exited"));
     }
 
     [Test]
@@ -176,7 +178,7 @@ internal sealed class RouteCommandTests : RouteFixture
 
         folder.Files["compose.yaml"] = folder.Files["compose.yaml"].Replace("auth: users", "auth: staff", StringComparison.Ordinal)
             + "\n  staff: { file: users }";
-        Assert.That((await folder.RunAsync("diff --resolve-image never shop")).Out, Does.Contain("shop_users -> shop_staff"));
+        Assert.That((await folder.RunAsync("diff --resolve-image never shop")).Out, Does.Contain("shop_users -> shop_staff").And.Not.Contain("warning"));
         Assert.That((await folder.RunAsync(Deploy)).ExitCode, Is.Zero);
         Assert.That(LabelOf("shop_web", "domain.basic-auth"), Is.EqualTo("shop_staff"));
     }
@@ -189,7 +191,7 @@ internal sealed class RouteCommandTests : RouteFixture
         Assert.That((LabelOf("shop_one", "domain"), LabelOf("shop_two", "domain")), Is.EqualTo(("a.test,c.test", "b.test")));
         var swap = await DeployAsync("b.test", "a.test");
         Assert.That(swap.ExitCode, Is.EqualTo(ExitCode.Conflict));
-        Assert.That(swap.Error, Does.Contain("in use by service shop_two: remove it from that service first"));
+        Assert.That(swap.Error, Does.Contain("in use by service shop_two: remove it from that service first").And.Contain("nothing was sent"));
 
         Task<Cli.CliOutcome> DeployAsync(string one, string two) => new StackFolder(Address, $$"""
             services:

@@ -22,31 +22,34 @@ internal static class DomainDiagnosis
         ManagerContext manager, StateSnapshot state, IEnumerable<Service> services, CancellationToken ct)
     {
         var now = manager.Time.GetUtcNow();
+        Service[] served = [.. services.Where(service => GatewayOptions.Domains.IsSet(service.Spec))];
+        if (served.Length == 0)
+            return [];
         ServiceRoute[] routes =
         [
-            .. services.Where(service => GatewayOptions.Domains.IsSet(service.Spec)).SelectMany(service =>
+            .. served.SelectMany(service =>
             {
                 var health = new RouteHealth(state, service, now);
                 return HttpServices.RoutesOf(state, service).Select(route =>
                     new ServiceRoute(service, route, health.OfBackend(route), health.OfCertificate(route)));
             }),
         ];
-        if (routes.Length == 0)
-            return [];
         // Hosts without a certificate first: DNS is the most common cause.
         var addresses = await HostLookup.ResolveAsync(
             manager, routes.OrderBy(route => route.Certificate is null).Select(route => route.Route.Host), ct);
-        return Of(state, routes, addresses);
+        return Of(state, served, routes, addresses);
     }
 
-    private static Finding[] Of(StateSnapshot state, ServiceRoute[] routes, Dictionary<string, IPAddress[]> addresses)
+    private static Finding[] Of(
+        StateSnapshot state, Service[] services, ServiceRoute[] routes, Dictionary<string, IPAddress[]> addresses)
     {
         var hosts = routes.DistinctBy(route => route.Route.Host).ToArray();
         var nodes = state.Nodes.Values.SelectMany(AddressesOf, (node, address) => (Node: node, Address: address))
             .ToLookup(pair => pair.Address, pair => pair.Node);
         Finding[] findings =
         [
-            .. OfNodes(state).Concat(OfBackends(routes)).Concat(OfAuthentication(state, routes))
+            .. OfNodes(state).Concat(OfLabels(state, services)).Concat(OfBackends(routes))
+                .Concat(OfAuthentication(state, routes))
                 .Concat(hosts.Select(OfCertificate).OfType<Finding>())
                 .Concat(hosts.Where(host => addresses.ContainsKey(host.Route.Host))
                     .SelectMany(host => OfDns(host, addresses[host.Route.Host], nodes)))
@@ -67,21 +70,22 @@ internal static class DomainDiagnosis
     private static IEnumerable<Finding> OfNodes(StateSnapshot state) =>
         from node in state.Nodes.Values
         where node.IsReady
-        let problem = ProblemOf(node)
+        let problem = ProblemOf(node, isScoped: state.Scope is not null)
         where problem is not null
         group node.Description.Hostname by problem into same
         select new Finding(Severity.Error, Check, $"the gateway has a problem on {Names([.. same])}: {same.Key}",
             "requests that DNS sends to such a node may fail, and so may the CA's validation",
             "fix the cause on the node, or remove the node's address from DNS");
 
-    private static string? ProblemOf(Node node)
+    /// <param name="isScoped">the reader sees one namespace, and the proxy's error may name another one's host</param>
+    private static string? ProblemOf(Node node, bool isScoped)
     {
         if (ClosedPorts.ProblemOf(node) is { } problem)
             return problem;
         if (!node.Description.Abilities.HasFlag(AgentAbilities.Gateway))
             return "the version of swarmnet there has no gateway";
         if (node.Description.Networking!.ProxyError is { Length: > 0 } error)
-            return error;
+            return isScoped ? "the proxy reports an error, which swarmnet doctor shows to administrators" : error;
         string[] taken =
         [
             .. node.Description.Networking.TakenPorts.Where(port =>
@@ -90,6 +94,13 @@ internal static class DomainDiagnosis
         ];
         return taken.Length == 0 ? null : $"its ports are taken: {string.Join(", ", taken)}";
     }
+
+    private static IEnumerable<Finding> OfLabels(StateSnapshot state, Service[] services) =>
+        from service in services
+        let problem = RouteAdmission.StoredProblem(state, service)
+        where problem is not null
+        select new Finding(Severity.Error, Check, $"service {service.UniqueName}: {problem}",
+            "requests may fail or reach another service", "correct the labels with swarmnet service update");
 
     private static IEnumerable<Finding> OfBackends(ServiceRoute[] routes) =>
         from route in routes

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 
@@ -59,6 +60,9 @@ internal sealed class RouteHealth
             return null;
         if (ReadyTasksOf(route) > 0)
             return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec) ? OfExposedPort() : null;
+        if (_ready.Length == 0 && HasTasksWithoutNetwork())
+            return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
+                + "the ingress network", $"replace them with swarmnet service update --force {Name}");
         // A task of an update is not ready before its port is clear.
         var listening = route.Port > 0 || !TargetPorts.NeedsDetection(_service.Spec) ? [] : ListeningPorts();
         if (listening.Length > 1)
@@ -99,6 +103,11 @@ internal sealed class RouteHealth
                 : $"the certificate could not be obtained{error}", remedy, isServed),
         };
     }
+
+    /// <summary>A version that did not know the label stored it without moving the tasks.</summary>
+    private bool HasTasksWithoutNetwork() => GatewayOptions.ChangesNetworks(_service.Spec)
+        && _state.TasksOf(_service.Id).Values.Any(task => task.Revision == _service.TemplateRevision
+            && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });
 
     private int[] ListeningPorts() =>
     [

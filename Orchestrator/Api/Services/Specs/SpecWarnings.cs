@@ -38,7 +38,7 @@ internal static class SpecWarnings
             .Select(key => $"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
                 + $"label of the node, write node.labels.{key}"));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
-        warnings.AddRange(NetworkPolicyChecks.Warnings(spec, state));
+        warnings.AddRange(ExposureWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;
     }
 
