@@ -62,7 +62,7 @@ internal sealed class GatewayAccessTests
 
     [Test]
     public void An_IPv4_peer_of_a_dual_stack_listener_is_an_IPv4_client() =>
-        Assert.That(new ClientAddress(IPAddress.Parse("::ffff:192.0.2.1")).Text, Is.EqualTo("192.0.2.1"));
+        Assert.That(new RemoteClient(IPAddress.Parse("::ffff:192.0.2.1")).Text, Is.EqualTo("192.0.2.1"));
 
     // The examples of Apache's manual, "Password Formats".
     [TestCase("$2y$05$c4WoMPo3SXsafkva.HHa6uXQZWr7oboPiC2bT/r7q1BB8I2s0BRqC")]

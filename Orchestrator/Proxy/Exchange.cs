@@ -38,7 +38,7 @@ internal sealed class Exchange
     public string ForwardedTarget { get; set; } = "";
 
     /// <summary>The peer, or the client that a trusted proxy names.</summary>
-    public ClientAddress Client { get; set; }
+    public RemoteClient Client { get; set; }
 
     public bool IsFromTrustedProxy { get; set; }
 

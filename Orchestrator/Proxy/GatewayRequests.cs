@@ -69,7 +69,7 @@ internal static class GatewayRequests
         while (!hops.IsEmpty && trusted.Contains(exchange.Client.Address))
         {
             var comma = hops.LastIndexOf(',');
-            if (ClientAddress.Parse(hops[(comma + 1)..].Trim()) is not { } hop)
+            if (RemoteClient.Parse(hops[(comma + 1)..].Trim()) is not { } hop)
                 break;
             exchange.Client = hop;
             hops = hops[..Math.Max(comma, 0)];

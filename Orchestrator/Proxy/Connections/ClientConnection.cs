@@ -3,12 +3,12 @@ using System.Net;
 namespace Orchestrator.Proxy.Connections;
 
 /// <summary>What the requests of a connection share. Kestrel passes it to them as a feature.</summary>
-internal sealed class ClientConnection(ListenerKind kind, ClientAddress peer)
+internal sealed class ClientConnection(ListenerKind kind, RemoteClient peer)
 {
     public ListenerKind Kind => kind;
 
     /// <summary>The remote address, or the one in the PROXY protocol header.</summary>
-    public ClientAddress Peer { get; set; } = peer;
+    public RemoteClient Peer { get; set; } = peer;
 
     /// <summary>In the mesh, the virtual address and port that the caller dialled.</summary>
     public IPEndPoint? Destination { get; init; }

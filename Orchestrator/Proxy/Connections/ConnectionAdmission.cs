@@ -22,7 +22,7 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
 
     public async Task RunAsync(ConnectionContext connection, ListenerKind kind, ConnectionDelegate next)
     {
-        var client = new ClientConnection(kind, new ClientAddress(((IPEndPoint)connection.RemoteEndPoint!).Address))
+        var client = new ClientConnection(kind, new RemoteClient(((IPEndPoint)connection.RemoteEndPoint!).Address))
         {
             Destination = kind == ListenerKind.Mesh
                 ? ProxySockets.OriginalDestination(
@@ -114,7 +114,7 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
                 var end = read.Buffer.GetPosition(length);
                 input.AdvanceTo(end, isBalancer ? read.Buffer.End : end);
                 if (source is not null)
-                    client.Peer = new ClientAddress(source);
+                    client.Peer = new RemoteClient(source);
             }
             while (client.Kind != ListenerKind.Https)
             {

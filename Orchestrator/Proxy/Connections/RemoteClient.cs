@@ -3,9 +3,9 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Proxy.Connections;
 
-internal sealed class ClientAddress
+internal sealed class RemoteClient
 {
-    public ClientAddress(IPAddress address)
+    public RemoteClient(IPAddress address)
     {
         Address = Plain(address);
         Text = Address.ToString();
@@ -21,8 +21,8 @@ internal sealed class ClientAddress
         : Convert.ToHexString(Address.GetAddressBytes(), 0, 8);
 
     /// <param name="text">an address, with or without a port</param>
-    public static ClientAddress? Parse(ReadOnlySpan<char> text) =>
-        IPEndPoint.TryParse(text, out var endpoint) ? new ClientAddress(endpoint.Address) : null;
+    public static RemoteClient? Parse(ReadOnlySpan<char> text) =>
+        IPEndPoint.TryParse(text, out var endpoint) ? new RemoteClient(endpoint.Address) : null;
 
     /// <summary>A dual-stack listener reports IPv4 addresses as <c>::ffff:a.b.c.d</c>.</summary>
     public static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
