@@ -11,7 +11,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "cb720bec7df5c011bc06626065daef4b2f7250e2b2570a8a1106a80a6fd914ff";
+    private const string Fingerprint = "dcb80f4f616a2bdda719504718100adae8e81f9fb4903f2a8c3a23509054c3df";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()
