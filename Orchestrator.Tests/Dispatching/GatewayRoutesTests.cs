@@ -44,6 +44,19 @@ public sealed class GatewayRoutesTests
     }
 
     [Test]
+    public void Every_node_keeps_the_tasks_of_a_service_without_domains_until_its_next_update()
+    {
+        Next();
+        _plane.UpdateService(_web, spec => spec with { Labels = StringMap.Empty });
+        var removed = Next()!;
+        Assert.That(removed.Services.Single().Http, Is.Null);
+        Assert.That(removed.GoneTasks, Is.Empty);
+
+        _plane.UpdateService(_web, spec => spec with { Labels = spec.Labels.Add("team", "web") });
+        Assert.That(Next()!.GoneTasks, Has.Length.EqualTo(1));
+    }
+
+    [Test]
     public void A_secret_is_sent_only_with_the_service_that_names_it()
     {
         Next();

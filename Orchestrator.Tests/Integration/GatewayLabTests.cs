@@ -179,11 +179,18 @@ internal sealed class GatewayLabTests
     [Test]
     public async Task Without_domains_and_mesh_ports_there_is_no_proxy_and_port_80_is_free()
     {
+        var replicas = await Cluster.Api.WaitRunningAsync("store", 2);
+        var slow = Lab.Client.FetchAsync(Lab.Address(DockerHost), "http://store.test/sleep?3");
+        await Eventually.Get(
+            "the slow request at a task",
+            () => Task.WhenAll(replicas.Select(task => task.Network().FetchAsync("127.0.0.1", "http://task:8080/sleeping"))),
+            counts => counts.Contains("1") || slow.IsCompleted);
         await Task.WhenAll(Services.Select(service => _gateway.UpdateAsync(
             service, "-d", "--domain-rm", $"{service}.test", "--http-port-rm", "8080",
             "--label-rm", "swarmnet.domain.port", "--label-rm", "swarmnet.domain.tls")));
         try
         {
+            Assert.That(await slow, Is.EqualTo("slept"));
             await Eventually.True("no proxy", () => Hosts.All(host => _gateway.Proxies(host).IsEmpty));
             foreach (var host in Hosts)
             {

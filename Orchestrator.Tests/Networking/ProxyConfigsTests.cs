@@ -48,6 +48,50 @@ public sealed class ProxyConfigsTests
     }
 
     [Test]
+    public void A_service_keeps_its_virtual_addresses_after_its_last_mesh_port([Values] bool hasDomain)
+    {
+        var wishes = WishesOf(Domain with { MeshPorts = [8080] }, TaskOf("web", 5, node: 2), TaskOf("job", 6, node: 1));
+        var (before, view) = (ProxyConfigs.Of(wishes), wishes.View);
+        var service = view.Services["web"] with { Http = hasDomain ? Domain : null, Policy = new NetworkPolicy { RestrictsCallers = true } };
+        view = view with { Services = view.Services.SetItem("web", service), Tasks = view.Tasks.SetItem("t5", TaskOf("web", 7, node: 2)) };
+        wishes = wishes with { View = view };
+
+        var config = ProxyConfigs.Of(wishes, ProxyConfigs.Of(wishes, before));
+        var kept = config.Services.Single();
+        Assert.That(kept.VirtualAddresses, Is.EqualTo(["10.0.1.2", "fd00::2"]));
+        Assert.That((kept.Tasks.Single().Address, kept.Policy, config.Callers.Single().Name), Is.EqualTo(("10.0.1.7", service.Policy, "job")));
+        Assert.That(ProxyConfigs.DiversionOf(config).Targets, Is.Empty);
+        Assert.That(ProxyConfigs.NeedsProxy(config), Is.EqualTo(hasDomain));
+        Assert.That(RouterState.Of(view, wishes.Networks, [], hasIpv6: true, ProxyConfigs.DiversionOf(before)).Chains["vip_10.0.1.2"],
+            Does.Not.Contain("8003"), "the rule goes before the proxy hears of the change");
+        Assert.That(ProxyConfigs.Of(wishes with { View = view with { Services = view.Services.Clear() } }, config).Services, Is.Empty);
+    }
+
+    [Test]
+    public void A_new_task_waits_until_the_proxy_knows_it_as_a_caller()
+    {
+        var (old, task) = (TaskOf("web", 5, node: 1), TaskOf("job", 6, node: 1));
+        var wishes = Joining(WishesOf(Mesh, old, task), "app");
+        var before = ProxyConfigs.DiversionOf(ProxyConfigs.Of(WishesOf(Mesh, old)));
+        var reused = ProxyConfigs.DiversionOf(ProxyConfigs.Of(WishesOf(Mesh, old, TaskOf("other", 6, node: 1))));
+        Assert.That(ProxyConfigs.IsMeshReady(wishes, before, task.Id), Is.False);
+        Assert.That(ProxyConfigs.IsMeshReady(wishes, reused, task.Id), Is.False, "its address belonged to another service");
+        Assert.That(ProxyConfigs.IsMeshReady(wishes, ProxyConfigs.DiversionOf(ProxyConfigs.Of(wishes)), task.Id));
+        Assert.That(ProxyConfigs.IsMeshReady(wishes, before with { HasFailed = true }, task.Id));
+        Assert.That(ProxyConfigs.IsMeshReady(Joining(wishes, "plain"), MeshDiversion.None, task.Id), "its network has no mesh port");
+
+        var unlisted = Joining(WishesOf(Mesh, old), "app");
+        Assert.That(ProxyConfigs.IsMeshReady(unlisted, before, task.Id));
+        Assert.That(ProxyConfigs.IsMeshReady(unlisted, MeshDiversion.None, task.Id), Is.False);
+
+        NetworkWishes Joining(NetworkWishes to, string network) => to with
+        {
+            Joining = to.Joining.SetItem(task.Id, new TaskNetworks(
+                task.Id, [new AssignedNetwork { Network = new RoutedNetwork { Id = new NetworkId(network), Number = 1 } }], null)),
+        };
+    }
+
+    [Test]
     public void Port_443_is_used_only_for_a_domain_with_TLS()
     {
         var secure = Domain with { Routes = [Domain.Routes[0] with { Tls = CertificateSource.Internal }] };

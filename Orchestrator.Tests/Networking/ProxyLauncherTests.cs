@@ -85,6 +85,42 @@ internal sealed class ProxyLauncherTests
         Assert.That((await launcher.EnsureAsync(launch, CancellationToken.None)).Error, Is.Empty);
     }
 
+    [Test]
+    public void A_proxy_that_cannot_be_recorded_is_not_started()
+    {
+        var obstacle = Directory.CreateDirectory(Path.Combine(_directory, "current"));
+        Assert.That(() => Launcher().EnsureAsync(LaunchOf(Serves), CancellationToken.None), Throws.TypeOf<UnauthorizedAccessException>());
+        obstacle.Delete();
+        Assert.That(ProxyProcesses.In(_directory), Is.Empty);
+    }
+
+    [Test]
+    [Category("Lab")]
+    public async Task The_helper_restarts_exactly_one_proxy_on_a_full_file_system()
+    {
+        if (!Environment.IsPrivilegedProcess)
+            Assert.Ignore("needs root");
+        var mount = _directory;
+        (await Programs.RunAsync("mount", "-t", "tmpfs", "-o", "size=256k", "tmpfs", mount)).Succeeded();
+        try
+        {
+            _directory = Directory.CreateDirectory(Path.Combine(mount, "proxy")).FullName;
+            var first = await Launcher().EnsureAsync(LaunchOf(Serves), CancellationToken.None);
+            Assert.That((await Programs.RunAsync("sh", "-c", "cat /dev/zero >\"$0/filler\"", mount)).ExitCode, Is.Not.Zero);
+            Programs.Kill(first.Pid);
+            await Eventually.True("its exit", () => !Programs.Runs(first.Pid));
+            for (var check = 0; check < 3; check++)
+                await Launcher().RestartAsync(CancellationToken.None);
+            Assert.That(Started, Has.Length.EqualTo(2));
+        }
+        finally
+        {
+            await TearDown();
+            _directory = mount;
+            (await Programs.RunAsync("umount", "--lazy", mount)).Succeeded();
+        }
+    }
+
     private ProxyLauncher Launcher() => new(_directory, TimeProvider.System);
 
     private ProxyLaunch LaunchOf(string script) =>

@@ -83,13 +83,84 @@ internal sealed class ProxyRouterTests
         var hung = Proxies(host).Single();
         Programs.Kill(hung, "STOP");
         lab.Services["web"] = lab.Services["web"] with { Ports = [new PortConfig { Published = 9000, Target = HttpBackend.Port }], BySource = true };
-        host.Network.Take(lab.SetFor(host));
+
+        // If the limit grew with the certificates, these would take it beyond the test's patience.
+        host.Network.Take(lab.SetFor(host) with
+        {
+            Certificates = [.. Enumerable.Range(0, 3000).Select(number => new ServedCertificate { Host = $"h{number}.test" })],
+        });
         await Eventually.Get("the published port", () => lab.ClientSpace.FetchAsync(host.Address, "http://web:9000/ok"), text => text == "ok");
         Assert.That(host.Network.InForce < host.Told || !Programs.Runs(hung));
 
         await Eventually.True("the acknowledgement", () => host.Network.InForce == host.Told);
         Assert.That(Programs.Runs(hung), Is.False);
         await lab.ClientSpace.WaitProxiedAsync(host.Address, Url);
+    }
+
+    [Test]
+    public async Task The_proxy_gets_a_new_allow_list_while_the_rest_of_a_change_fails()
+    {
+        await using var lab = await CreateAsync(1);
+        var host = lab.Hosts[0];
+        await using var backend = await Backend.StartAsync(lab, 1);
+        await lab.ClientSpace.WaitProxiedAsync(host.Address, Url);
+        var obstacle = Directory.CreateDirectory($"{host.Settings.NamesFile}.new");
+        try
+        {
+            var web = lab.Services["web"];
+            lab.Services["web"] = web with { Http = web.Http! with { Gateway = new GatewayPolicy { AllowedClients = ["198.51.100.0/24"] } } };
+            lab.AddService("other", RouterLab.Network);
+            host.Network.Take(lab.SetFor(host));
+            using var client = lab.ClientSpace.ClientOf(host.Address);
+            await Eventually.Get("a refusal", () => client.GetAsync(new Uri(Url)), response => response.StatusCode == HttpStatusCode.Forbidden);
+            await Eventually.True("the error", () => host.Network.Description.Error.Length > 0);
+            Assert.That(host.Network.InForce, Is.LessThan(host.Told));
+        }
+        finally
+        {
+            obstacle.Delete();
+        }
+        await lab.TellAsync();
+    }
+
+    [Test]
+    public async Task A_new_task_is_not_prepared_before_the_proxy_knows_it()
+    {
+        await using var lab = await CreateAsync(1);
+        var host = lab.Hosts[0];
+        await using var backend = await Backend.StartAsync(lab, 1);
+        var proxy = Proxies(host).Single();
+        var joined = new AssignedNetwork { Network = lab.Networks[RouterLab.Network], Address = "10.0.1.50" };
+        var row = backend.Task.Row with
+        {
+            Id = new TaskId("next"), Serves = false, Addresses = [new NetworkAddress { Network = joined.Network.Id, Address = joined.Address }],
+        };
+        Programs.Kill(proxy, "STOP");
+        host.Network.Take(lab.SetFor(host) with { Tasks = [backend.Task.Row, row] });
+        await host.Network.PrepareAsync(new TaskNetworks(row.Id, [joined], null), CancellationToken.None).WaitAsync(Eventually.Patience);
+        Assert.That(Programs.Runs(proxy), Is.False, "only the proxy that replaced the hung one can know the task");
+    }
+
+    [Test]
+    public async Task An_open_connection_is_still_served_after_the_last_mesh_port_is_removed([Values] bool keepsDomain)
+    {
+        await using var lab = await CreateAsync(1);
+        await using var backend = await Backend.StartAsync(lab, 1);
+        var web = lab.Services["web"];
+        var (address, caller) = (web.Endpoints[0].Address, backend.Task.Space);
+        await caller.WaitProxiedAsync(address, "http://web:8080/");
+        using var socket = caller.Tcp();
+        await socket.ConnectAsync(IPAddress.Parse(address), HttpBackend.Port);
+        using var reader = new StreamReader(new NetworkStream(socket));
+
+        // The second request has begun, so a draining proxy does not close the connection as idle.
+        await socket.SendAsync("GET /ok HTTP/1.1\r\nHost: web\r\n\r\nGET /ok HTTP/1.1\r\n"u8.ToArray());
+        await Eventually.Get("the end of the first response's headers", () => reader.ReadLineAsync().WaitAsync(Eventually.Patience), line => line == "");
+        lab.Services["web"] = web with { Http = keepsDomain ? web.Http! with { MeshPorts = [] } : null };
+        await lab.TellAsync();
+        await socket.SendAsync("Host: web\r\n\r\n"u8.ToArray());
+        Assert.That(await reader.ReadLineAsync().WaitAsync(Eventually.Patience), Does.StartWith("okHTTP/1.1 200"));
+        Assert.That((await caller.EchoAsync(address, "http://web:8080/")).IsProxied, Is.False);
     }
 
     [Test]

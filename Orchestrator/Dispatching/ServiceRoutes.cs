@@ -40,7 +40,7 @@ internal sealed record ServiceRoutes
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var told = service is null ? null : RowOf(state, service);
         var hasDomain = told?.Http is { Routes.IsEmpty: false };
-        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false };
+        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, service);
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         foreach (var task in state.TasksOf(id).Values)
@@ -69,6 +69,11 @@ internal sealed record ServiceRoutes
 
     /// <param name="carried">the networks that a node is told of</param>
     public bool IsToldWith(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
+
+    /// <summary>A node that loses the routes to the tasks resets the requests that are still in flight.</summary>
+    private static bool HadDomain(StateSnapshot state, Service? service) =>
+        service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
+        && GatewayOptions.Domains.IsSet(previous.Spec);
 
     /// <summary>Its node has it, and others can reach it there.</summary>
     /// <param name="isLastResort">no task serves on a node that is up, so those on nodes that are down are used</param>

@@ -112,8 +112,8 @@ internal sealed partial class NetworkWork : IDisposable
 
     internal ProxyKeeper Proxy { get; }
 
-    /// <summary>A task that starts now opens no connection that bypasses a working mesh.</summary>
-    internal bool IsMeshReady { get; private set; }
+    /// <summary>As in the router's rules.</summary>
+    internal MeshDiversion Mesh { get; private set; } = MeshDiversion.None;
 
     /// <summary>Path of the router's namespace.</summary>
     internal string Space => _router.Space;
@@ -141,8 +141,9 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>All ways and rules are in force when it returns.</summary>
     /// <param name="look">look at all that others may have changed, too</param>
+    /// <param name="routed">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">it cannot be done; the next call begins anew</exception>
-    internal async Task ApplyAsync(NetworkWishes wishes, bool look, CancellationToken ct)
+    internal async Task ApplyAsync(NetworkWishes wishes, bool look, Action routed, CancellationToken ct)
     {
         try
         {
@@ -150,7 +151,7 @@ internal sealed partial class NetworkWork : IDisposable
                 await StandAsync(wishes.View, ct);
             await Policies.FilterAsync(wishes, isUnknown: _state is null, ct);
             _local = _local.Next(wishes.Published);
-            await RouteAsync(wishes, look, ct);
+            await RouteAsync(wishes, look, routed, ct);
             await PublishAsync(wishes, look, ct);
             await Policies.ShapeAsync(wishes.View, Mtu, ct);
             if (look)
@@ -269,7 +270,7 @@ internal sealed partial class NetworkWork : IDisposable
     }
 
     /// <summary>Ways first, then the rules that send connections there, then what nobody uses any more.</summary>
-    private async Task RouteAsync(NetworkWishes wishes, bool look, CancellationToken ct)
+    private async Task RouteAsync(NetworkWishes wishes, bool look, Action routed, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
         var wanted = RouterState.Of(wishes.View, wishes.Networks, _local.Ports, _settings.HasIpv6, mesh);
@@ -281,8 +282,8 @@ internal sealed partial class NetworkWork : IDisposable
         await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunAsync(["ip", "-batch", "-"], change.Links, ct);
         await RunAsync(Nft, change.Rules, ct);
-        IsMeshReady = mesh.HasFailed
-            || ProxyConfigs.MeshTargets(ProxyConfigs.ServicesOf(wishes)).All(mesh.Targets.Contains);
+        Mesh = mesh;
+        routed();
         WriteNames(wishes);
         if (change.Leftovers.Length > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);

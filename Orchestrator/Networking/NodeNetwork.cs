@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Networking.Dns;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Networking.Proxying;
 using Orchestrator.Networking.Routing;
 using Orchestrator.Primitives;
 
@@ -288,7 +289,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 _hurry.Set();
                 _signal.Set();
             }
-            var isNews = Acknowledge(routed.Wishes.View.Number, routed.Count);
+            var isNews = routed.Complete is var (number, count) && Acknowledge(number, count);
             var error = proxy.Error;
             if (!Describe(before => before.ProxyError == error ? before : before with { ProxyError = error }) && isNews)
                 Changed();
@@ -393,23 +394,28 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
 
                 // To its end: what a daemon leaves half made stays so until the next one has heard from the managers.
-                await _work.ApplyAsync(wishes, look, CancellationToken.None);
+                await _work.ApplyAsync(
+                    wishes, look, () => PassToProxy(new RoutedWishes(wishes, _routed?.Complete)),
+                    CancellationToken.None);
                 if (!_work.IsKept)
                     _keep.Set();
             }
 
             // A node that applies nothing acknowledges at once, so that nobody waits for it.
-            Finish(!applies && Acknowledge(wishes.View.Number, count), problem, waiting);
+            Finish(!applies && Acknowledge(wishes.View.Number, count), problem, wishes, waiting);
             if (applies)
-            {
-                Volatile.Write(ref _routed, new RoutedWishes(wishes, count));
-                _proxy.Set();
-            }
+                PassToProxy(new RoutedWishes(wishes, (wishes.View.Number, count)));
         }
         finally
         {
             _working.Release();
         }
+    }
+
+    private void PassToProxy(RoutedWishes routed)
+    {
+        Volatile.Write(ref _routed, routed);
+        _proxy.Set();
     }
 
     /// <returns>whether <see cref="InForce"/> has changed</returns>
@@ -424,12 +430,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void Finish(bool isNews, string problem, ImmutableArray<WaitingTask> waiting)
+    private void Finish(bool isNews, string problem, NetworkWishes wishes, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var one in waiting)
             if (problem.Length > 0)
                 one.Done.TrySetException(new NetworkException(problem));
-            else if (_work is { IsKept: true, IsMeshReady: true } work)
+            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(wishes, work.Mesh, one.Task))
                 one.Done.TrySetResult(work.Mtu);
         if (!Describe(problem.Length > 0 ? problem : _obstacle) && isNews)
             Changed();
@@ -502,8 +508,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private string ResolverPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
-    /// <summary>Wishes that the kernel has applied, with the count of complete sets at that time.</summary>
-    private sealed record RoutedWishes(NetworkWishes Wishes, int Count);
+    /// <summary>Wishes whose routes the router has.</summary>
+    /// <param name="Complete">
+    /// the last set that was applied in full and so may be acknowledged, with the count of complete sets at that time
+    /// </param>
+    private sealed record RoutedWishes(NetworkWishes Wishes, (ulong Number, int Count)? Complete);
 
     /// <summary>A task whose networks are to be ready; gets the longest packet that they carry.</summary>
     private sealed record WaitingTask(TaskId Task)

@@ -12,14 +12,15 @@ internal static class TaskAttachments
     /// <returns>an <see cref="Attachment"/> a network, as text; empty for one that the engine carries itself</returns>
     internal static ImmutableArray<string> Of(TaskNetworks task, int mtu, bool hasIpv6)
     {
+        // Chosen with the IPv6 addresses, like the managers' first address of the task, whatever this host supports.
+        var gate = GateOf(task)?.Network.Id;
         if (!hasIpv6)
             task = task with { Networks = [.. task.Networks.Select(network => network with { Address6 = "" })] };
-        var gate = GateOf(task);
         return
         [
             .. task.Networks.Select(network => network.Network.ForeignDriver.Length > 0
                 ? ""
-                : Make(network, task, network == gate, mtu).ToString()),
+                : Make(network, task, network.Network.Id == gate, mtu).ToString()),
         ];
     }
 

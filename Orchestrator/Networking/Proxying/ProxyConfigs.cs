@@ -6,11 +6,17 @@ namespace Orchestrator.Networking.Proxying;
 /// <summary>Derives the configuration of a node's proxy from what the node knows. Pure.</summary>
 internal static class ProxyConfigs
 {
-    /// <returns>a configuration without services if the node needs no proxy</returns>
-    internal static ProxyConfig Of(NetworkWishes wishes)
+    /// <param name="before">
+    /// its services keep their virtual addresses after their last mesh port, because open connections stay at the proxy
+    /// </param>
+    internal static ProxyConfig Of(NetworkWishes wishes, ProxyConfig? before = null)
     {
         var view = wishes.View;
-        var services = ServicesOf(wishes);
+        var retained = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
+            .Select(service => service.Id).ToHashSet();
+        if (retained.Count == 0 && view.Services.Values.All(service => service.Http is null))
+            return new ProxyConfig();
+        var services = ServicesOf(view, LocalNetworks(wishes), retained);
         if (services.IsEmpty)
             return new ProxyConfig();
         var serving = view.Tasks.Values.Where(task => task.Serves && !task.Addresses.IsEmpty)
@@ -20,52 +26,76 @@ internal static class ProxyConfigs
             SourceAddress = OverlayAddresses.Hop4(view.Self),
             Settings = view.Proxy ?? new ProxySettings(),
             Services = [.. services.Select(service => service with { Tasks = [.. serving[service.Id].Select(RowOf)] })],
-            Callers = MeshTargets(services).Any() ? [.. CallersOf(view)] : [],
+            Callers = services.Any(service => !service.VirtualAddresses.IsEmpty) ? [.. CallersOf(view)] : [],
             Certificates = [.. view.Certificates.Values],
         };
     }
 
-    /// <summary>Those with a domain, and those with a mesh port that a local container can call. Without tasks.
-    /// </summary>
-    internal static ImmutableArray<ProxyService> ServicesOf(NetworkWishes wishes)
+    /// <summary>False if its services remain only for the connections of a draining proxy.</summary>
+    internal static bool NeedsProxy(ProxyConfig config) =>
+        config.Services.Any(service => !service.Http.Routes.IsEmpty) || MeshTargets(config.Services).Any();
+
+    /// <summary>What a proxy with this configuration can serve.</summary>
+    internal static MeshDiversion DiversionOf(ProxyConfig config) =>
+        new([.. MeshTargets(config.Services)], HasTproxy: false)
+        {
+            Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
+        };
+
+    /// <summary>A joining task's first call neither bypasses the mesh nor comes from an unknown caller.</summary>
+    /// <param name="mesh">as in the router's rules</param>
+    internal static bool IsMeshReady(NetworkWishes wishes, MeshDiversion mesh, TaskId id)
     {
-        var services = wishes.View.Services.Values.Where(service => service.Http is not null).ToArray();
-        if (services.Length == 0)
-            return [];
-        var local = LocalNetworks(wishes);
-        return
-        [
-            .. services.Select(service => RowOf(service, local))
-                .Where(service => !service.Http.Routes.IsEmpty || !service.VirtualAddresses.IsEmpty),
-        ];
+        if (mesh.HasFailed || wishes.Joining.GetValueOrDefault(id) is not { } joining)
+            return true;
+        var networks = Callable(wishes, joining.Networks.Select(joined => joined.Network.Id));
+        var targets = MeshTargets(ServicesOf(wishes.View, networks, retained: [])).ToArray();
+        if (targets.Length == 0)
+            return true;
+
+        // An attached container or a task that the view lacks never becomes a caller.
+        return targets.All(mesh.Targets.Contains)
+            && (wishes.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, wishes.View)
+                || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
     }
 
-    internal static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
+    /// <summary>Those with a domain, and those that the mesh serves on one of the networks. Without tasks.</summary>
+    private static ImmutableArray<ProxyService> ServicesOf(
+        NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained) =>
+    [
+        .. from service in view.Services.Values
+           let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
+           where isInMesh || service.Http is not null
+           let row = RowOf(service, isInMesh ? networks : [])
+           where !row.Http.Routes.IsEmpty || !row.VirtualAddresses.IsEmpty
+           select row,
+    ];
+
+    private static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
         from service in services
         from address in service.VirtualAddresses
         from port in service.Http.MeshPorts
         select new MeshTarget(address, port);
 
-    /// <summary>Without the ingress network, whose tasks cannot call each other.</summary>
-    private static HashSet<NetworkId> LocalNetworks(NetworkWishes wishes)
-    {
-        var local = wishes.View.Tasks.Values.Where(task => task.Node == wishes.View.Self)
+    private static HashSet<NetworkId> LocalNetworks(NetworkWishes wishes) => Callable(
+        wishes,
+        wishes.View.Tasks.Values.Where(task => task.Node == wishes.View.Self)
             .SelectMany(task => task.Addresses).Select(address => address.Network)
-            .Concat(wishes.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id))
-            .ToHashSet();
-        local.IntersectWith(wishes.Networks.Where(network => !network.Ingress).Select(network => network.Id));
-        return local;
-    }
+            .Concat(wishes.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
 
-    private static ProxyService RowOf(RoutedService service, HashSet<NetworkId> local) => new()
+    /// <summary>Without the ingress network, whose tasks cannot call each other.</summary>
+    private static HashSet<NetworkId> Callable(NetworkWishes wishes, IEnumerable<NetworkId> networks) =>
+        [.. networks.Intersect(wishes.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
+
+    private static ProxyService RowOf(RoutedService service, HashSet<NetworkId> networks) => new()
     {
         Id = service.Id,
         Name = service.Name,
         Namespace = service.Namespace,
-        Http = service.Http!,
-        VirtualAddresses = service.Http!.MeshPorts.IsEmpty ? [] :
+        Http = service.Http ?? new HttpService(),
+        VirtualAddresses =
         [
-            .. service.Endpoints.Where(endpoint => local.Contains(endpoint.Network))
+            .. service.Endpoints.Where(endpoint => networks.Contains(endpoint.Network))
                 .SelectMany(endpoint => Both(endpoint.Address, endpoint.Address6)),
         ],
         Policy = service.Policy,
@@ -84,15 +114,20 @@ internal static class ProxyConfigs
     /// <summary>Also the tasks that are starting or stopping, and those of a removed service.</summary>
     private static IEnumerable<ProxyCaller> CallersOf(NetworkView view) =>
         from task in view.Tasks.Values
-        where task.Node == view.Self && !task.IsGuest
+        where IsCaller(task, view)
         select new ProxyCaller
         {
             Service = task.Service,
             Name = view.Services.GetValueOrDefault(task.Service.Value)?.Name
                 ?? task.Name[..Math.Max(task.Name.LastIndexOf('.'), 0)],
             Namespace = task.Namespace,
-            Addresses = [.. task.Addresses.SelectMany(address => Both(address.Address, address.Address6))],
+            Addresses = [.. AddressesOf(task)],
         };
+
+    private static bool IsCaller(RoutedTask task, NetworkView view) => task.Node == view.Self && !task.IsGuest;
+
+    private static IEnumerable<string> AddressesOf(RoutedTask task) =>
+        task.Addresses.SelectMany(address => Both(address.Address, address.Address6));
 
     private static IEnumerable<string> Both(string address, string address6) =>
         new[] { address, address6 }.Where(text => text.Length > 0);

@@ -16,10 +16,7 @@ internal sealed partial class ProxyKeeper(
     private const int MaxErrorLength = 1000;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    private static readonly TimeSpan ResponseLimit = TimeSpan.FromSeconds(5);
-
-    /// <summary>Five times what loading one takes.</summary>
-    private static readonly TimeSpan CertificateLimit = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ExitLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly string _directory = settings.ProxyDirectory;
@@ -28,19 +25,21 @@ internal sealed partial class ProxyKeeper(
     private readonly ProxyControl _control = new(settings.ProxyDirectory, time);
     private readonly SemaphoreSlim _turn = new(1);
 
+    private readonly TproxyProbe _tproxy =
+        new(ct => ProxyRules.ProbeTproxyAsync(programs, settings.HasIpv6, ct), time, logger);
+
     private NetworkWishes? _wishes;
     private ProxyConfig _config = new();
     private byte[] _bytes = [];
 
     /// <summary>The configuration in the file and in all proxies; empty if that is unknown.</summary>
     private byte[] _applied = [];
-    private bool? _hasTproxy;
     private bool _isRemoved;
     private int _pid;
     private volatile MeshDiversion _mesh = MeshDiversion.None;
     private volatile string _error = "";
 
-    /// <summary>The same object as long as the router's rules need no change.</summary>
+    /// <summary>The same object until the router's rules must change or a waiting task may start.</summary>
     internal MeshDiversion Mesh => _mesh;
 
     /// <inheritdoc cref="NodeNetworking.ProxyError"/>
@@ -49,16 +48,18 @@ internal sealed partial class ProxyKeeper(
     /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
     internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
 
-    /// <summary>Adopts the mesh of a proxy that outlived the previous daemon, so that its rules stay.</summary>
+    /// <summary>Adopts the mesh of the proxies that outlived the previous daemon, so that its rules stay.</summary>
     internal async Task AdoptAsync(CancellationToken ct)
     {
         try
         {
+            _config = RecordSerializer.Deserialize<ProxyConfig>(await File.ReadAllBytesAsync(_configFile, ct));
+
+            // The previous daemon may have exited before it sent the file, so new tasks wait for a configuration.
             if (_launcher.IsWanted)
-                await DivertAsync(
-                    RecordSerializer.Deserialize<ProxyConfig>(await File.ReadAllBytesAsync(_configFile, ct)), ct);
+                await DivertAsync(_config with { Callers = [] }, ct);
         }
-        catch (Exception e) when (e is IOException or InvalidDataException)
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
         {
             // The rules return with the first configuration.
         }
@@ -110,15 +111,17 @@ internal sealed partial class ProxyKeeper(
     {
         if (!ReferenceEquals(wishes, _wishes))
         {
-            _config = ProxyConfigs.Of(wishes);
+            _config = ProxyConfigs.Of(wishes, _config);
             (_wishes, _bytes) = (wishes, RecordSerializer.Serialize(_config));
         }
-        if (_config.Services.IsEmpty)
+        if (!ProxyConfigs.NeedsProxy(_config))
         {
             (_mesh, _pid) = (MeshDiversion.None, 0);
             await _launcher.StopAsync(kills: false, ct);
             if (Directory.Exists(_directory))
                 await ConfigureAsync(ct);
+            else
+                (_wishes, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
             return "";
         }
         Directory.CreateDirectory(settings.MemoryDirectory);
@@ -167,13 +170,12 @@ internal sealed partial class ProxyKeeper(
     /// <summary>Tries twice, because the first timeout may come from a pause of this daemon or of the host.</summary>
     private async Task<ProxyReport?> SendOrKillAsync(int pid, ProxyRequest request, CancellationToken ct)
     {
-        var limit = ResponseLimit + (CertificateLimit * _config.Certificates.Length);
         var reason = "its control socket is closed";
         for (var attempt = 0; attempt < 2; attempt++)
         {
             try
             {
-                if (await _control.SendAsync(pid, request, limit, ct) is { } report)
+                if (await _control.SendAsync(pid, request, ct) is { } report)
                     return report;
             }
             catch (Exception e) when (e is NetworkException or InvalidDataException)
@@ -187,23 +189,18 @@ internal sealed partial class ProxyKeeper(
         Killed(logger, pid, reason);
         DetachedProgram.Kill(pid);
         for (var start = time.GetTimestamp();
-            ProxyProcesses.IsRunning(pid, _directory) && time.GetElapsedTime(start) < ResponseLimit;)
+            ProxyProcesses.IsRunning(pid, _directory) && time.GetElapsedTime(start) < ExitLimit;)
             await Task.Delay(RetryPause, time, ct);
         return null;
     }
 
     private async Task DivertAsync(ProxyConfig config, CancellationToken ct)
     {
-        var targets = ProxyConfigs.MeshTargets(config.Services).ToImmutableHashSet();
-        if (!_mesh.HasFailed && targets.SetEquals(_mesh.Targets))
-            return;
-        if (_hasTproxy is null && !targets.IsEmpty)
-        {
-            _hasTproxy = await ProxyRules.HasTproxyAsync(programs, settings.HasIpv6, ct);
-            if (_hasTproxy == false)
-                NoTproxy(logger);
-        }
-        _mesh = new MeshDiversion(targets, _hasTproxy == true);
+        var mesh = ProxyConfigs.DiversionOf(config);
+        mesh = mesh with { HasTproxy = !mesh.Targets.IsEmpty && await _tproxy.IsSupportedAsync(ct) };
+        if (_mesh.HasFailed || mesh.HasTproxy != _mesh.HasTproxy || !mesh.Targets.SetEquals(_mesh.Targets)
+            || !mesh.Callers.SetEquals(_mesh.Callers))
+            _mesh = mesh;
     }
 
     private void Report(string error)
@@ -222,8 +219,4 @@ internal sealed partial class ProxyKeeper(
 
     [LoggerMessage(LogLevel.Warning, "Domains or the mesh may not work on this node: {Reason}")]
     private static partial void Failing(ILogger logger, string reason);
-
-    [LoggerMessage(LogLevel.Warning,
-        "The kernel lacks the module nft_tproxy, so mesh connections are refused while the proxy restarts")]
-    private static partial void NoTproxy(ILogger logger);
 }

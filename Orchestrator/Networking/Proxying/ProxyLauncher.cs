@@ -67,14 +67,19 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
         if (record.Pid != 0 && record.Fingerprint == fingerprint)
             record = record.Running(Now);
         else if (record.MayStart(Now))
-            record = await StartAsync(launch, fingerprint, record);
-        if (record != stored)
+        {
+            // A proxy that cannot be recorded must not start, because every later check would start another one.
             record.Save(_recordFile);
+            stored = record;
+            record = await StartAsync(launch, fingerprint, record);
+        }
 
         // Only now that the current one listens. This also covers a proxy whose parent died before recording it.
         if (record.Pid != 0)
             foreach (var pid in ProxyProcesses.In(directory).Remove(record.Pid))
                 DetachedProgram.Terminate(pid);
+        if (record != stored)
+            record.Save(_recordFile);
         return record;
     }
 

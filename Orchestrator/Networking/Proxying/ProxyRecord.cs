@@ -15,6 +15,9 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
     /// <summary>So many failures are a crash loop.</summary>
     private const int LoopFailures = 3;
 
+    /// <summary>One page, so that a write is atomic.</summary>
+    private const int FileBytes = 4096;
+
     private static readonly TimeSpan StableAfter = TimeSpan.FromSeconds(10);
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
 
@@ -44,13 +47,21 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
 
     internal static ProxyRecord Load(string path) =>
         File.Exists(path)
-        && File.ReadAllText(path).Split('\n', 5) is [var pid, var fingerprint, var at, var failures, var error]
+        && File.ReadAllText(path).TrimEnd('\0').Split('\n', 5)
+            is [var pid, var fingerprint, var at, var failures, var error]
         && int.TryParse(pid, CultureInfo.InvariantCulture, out var id)
         && long.TryParse(at, CultureInfo.InvariantCulture, out var ticks)
         && int.TryParse(failures, CultureInfo.InvariantCulture, out var count)
             ? new ProxyRecord(id, fingerprint, TimeSpan.FromTicks(ticks), count, error)
             : None;
 
-    internal void Save(string path) => DurableFile.Replace(path, Encoding.UTF8.GetBytes(string.Create(
-        CultureInfo.InvariantCulture, $"{Pid}\n{Fingerprint}\n{AttemptedAt.Ticks}\n{Failures}\n{Error}")));
+    /// <summary>Overwrites the file in place, which still works when <c>/run</c> is full.</summary>
+    internal void Save(string path)
+    {
+        var bytes = Encoding.UTF8.GetBytes(string.Create(
+            CultureInfo.InvariantCulture, $"{Pid}\n{Fingerprint}\n{AttemptedAt.Ticks}\n{Failures}\n{Error}"));
+        Array.Resize(ref bytes, FileBytes);
+        using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+        RandomAccess.Write(file, bytes, fileOffset: 0);
+    }
 }

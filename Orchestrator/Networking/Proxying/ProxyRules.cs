@@ -16,6 +16,9 @@ internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool 
 
     /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
     internal bool HasFailed { get; init; }
+
+    /// <summary>The addresses of local tasks that the proxy already knows, each with its service.</summary>
+    internal ImmutableHashSet<(ServiceId Service, string Address)> Callers { get; init; } = [];
 }
 
 /// <summary>The router's rules that lead to the proxy.</summary>
@@ -55,26 +58,16 @@ internal static class ProxyRules
         $"tcp dport {port} {(hasTproxy ? $"tproxy {To(ip, MeshPort)} " : "")}dnat {To(ip, MeshPort)}\n";
 
     /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
-    internal static async Task<bool> HasTproxyAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct)
-    {
-        var rules = Mesh(80, "ip", hasTproxy: true) + (hasIpv6 ? Mesh(80, "ip6", hasTproxy: true) : "");
-        try
-        {
-            await programs.RunAsync("", Probe, $$"""
-                table inet probe {
-                  chain balance { type nat hook prerouting priority dstnat;
-                    {{rules}}
-                  }
-                }
+    /// <exception cref="NetworkException">the kernel refuses them</exception>
+    internal static Task ProbeTproxyAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct) =>
+        programs.RunAsync("", Probe, $$"""
+            table inet probe {
+              chain balance { type nat hook prerouting priority dstnat;
+                {{Mesh(80, "ip", hasTproxy: true)}}{{(hasIpv6 ? Mesh(80, "ip6", hasTproxy: true) : "")}}
+              }
+            }
 
-                """, ct);
-            return true;
-        }
-        catch (NetworkException)
-        {
-            return false;
-        }
-    }
+            """, ct);
 
     internal static string Listener(string ip, string port) =>
         ip == "ip" ? $"{OverlayAddresses.Router4}:{port}" : $"[{OverlayAddresses.Router6}]:{port}";
