@@ -14,7 +14,7 @@ using static Orchestrator.Tests.Certificates.CertificatePlane;
 namespace Orchestrator.Tests.Certificates;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class CertificateLoopTests
+public sealed class CertificateLoopTests : IAsyncDisposable
 {
     private const string Host = "shop.example.com";
 
@@ -32,8 +32,7 @@ public sealed class CertificateLoopTests
         _rig.Lead();
     }
 
-    [TearDown]
-    public async Task StopAsync()
+    public async ValueTask DisposeAsync()
     {
         await _rig.DisposeAsync();
         _ca.Dispose();

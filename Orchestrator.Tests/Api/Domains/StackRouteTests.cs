@@ -74,7 +74,7 @@ internal sealed class StackRouteTests : RouteFixture
     private StackFolder Stack(params string[] services) => new(
         Address, "services:\n" + string.Concat(services.Select((keys, at) => $"  s{at}: {{ image: app, {keys} }}\n")));
 
-    private async Task RefuseAsync(StackFolder folder, string message, int? exitCode = ExitCode.Conflict)
+    private static async Task RefuseAsync(StackFolder folder, string message, int? exitCode = ExitCode.Conflict)
     {
         var outcome = await folder.RunAsync(Deploy);
         Assert.That(outcome.Error, Does.Contain(message).And.Contain("nothing was sent"));

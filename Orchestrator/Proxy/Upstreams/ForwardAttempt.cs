@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.Http.Headers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -10,6 +11,7 @@ namespace Orchestrator.Proxy.Upstreams;
 /// The attempts of one request: chooses their tasks, builds their messages for YARP, and withholds a failed response
 /// if another task is to be tried. The instance is reused with its <see cref="Exchange"/>.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Kestrel owns the stream that the body wraps.")]
 internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : HttpTransformer
 {
     private const string GrpcStatus = "grpc-status";

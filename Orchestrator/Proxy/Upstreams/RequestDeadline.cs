@@ -1,9 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Orchestrator.Proxy.Upstreams;
 
 /// <summary>
 /// Limits each wait of an attempt until the response begins: for the client while it sends the body, otherwise for the
 /// task. An upload may therefore take any time as long as it progresses.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "A stopped timer holds no resource.")]
 internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
 {
     private readonly Lock _gate = new();

@@ -1,5 +1,4 @@
 using Orchestrator.Allocation;
-using Orchestrator.Api.Common;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
