@@ -79,7 +79,7 @@ public sealed class PortDetectorTests
         Pass(story, 120);
         Assert.That(story.Status.State, Is.EqualTo(TaskState.Starting));
         Assert.That(story.Status.Error, Does.EndWith("listens on 8080, 9090; set --domain-port"));
-        Assign(story, PortDetection.None);
+        Assign(story, PortDetection.Observed);
         Assert.That(story.Status.Serves, Is.True);
     }
 
@@ -92,6 +92,16 @@ public sealed class PortDetectorTests
         Assign(story, PortDetection.Reported);
         Pass(story, 2);
         Assert.That(Summary(story), Is.EqualTo("Running 8080"));
+    }
+
+    [Test]
+    public void The_ports_of_a_task_with_a_declared_port_are_reported_without_delaying_it()
+    {
+        var story = Start(PortDetection.Observed, []);
+        Assert.That(Summary(story), Is.EqualTo("Running "));
+        story.OpenPorts = [80];
+        Pass(story, 5);
+        Assert.That(Summary(story), Is.EqualTo("Running 80"));
     }
 
     [Test]

@@ -40,8 +40,8 @@ internal sealed class BenchedProxy : IAsyncDisposable
     public TimeSpan Cpu => TimeSpan.FromSeconds(Pids.Sum(pid =>
         File.ReadAllText($"/proc/{pid}/stat").Split(") ")[^1].Split(' ')[11..13].Sum(ticks => Number(ticks) / 100)));
 
-    public double ResidentMegabytes => Pids.Sum(pid => Number(File.ReadAllText($"/proc/{pid}/statm").Split(' ')[1]))
-        * Environment.SystemPageSize / 1e6;
+    /// <summary>The resident set, and its anonymous part, which omits the shared pages of programs and libraries.</summary>
+    public (double Resident, double Anonymous) Megabytes => (MegabytesOf("VmRSS"), MegabytesOf("RssAnon"));
 
     private string Chain => _directory.Child("chain.pem");
 
@@ -177,6 +177,9 @@ internal sealed class BenchedProxy : IAsyncDisposable
 
     private static string Each(int routes, Func<string, string> text) =>
         string.Join('\n', Enumerable.Range(0, routes).Select(route => text($"site{route}.test")));
+
+    private double MegabytesOf(string field) => Pids.Sum(pid => Number(File.ReadLines($"/proc/{pid}/status")
+        .Single(line => line.StartsWith($"{field}:", StringComparison.Ordinal))[(field.Length + 1)..^2])) * 1024 / 1e6;
 
     private string Write(string name, string text)
     {

@@ -27,14 +27,14 @@ internal sealed partial class GatewayBenchmark
         (string Name, BenchedProxy Proxy)[] products = [("swarmnet", ours), ("nginx", nginx), ("caddy", caddy), ("traefik", traefik)];
         (string Name, BenchedProxy Proxy)[] all = [("5000_routes", manyRoutes), ("access_log", logging), .. products];
         foreach (var (name, proxy) in all)
-            Figures.Report($"gateway.{name}.idle_mb", proxy.ResidentMegabytes, "MB");
+            ReportMemory($"gateway.{name}.idle", proxy.Megabytes);
 
-        var loaded = new Dictionary<string, double>();
+        var loaded = new Dictionary<string, (double Resident, double Anonymous)>();
         await CompareAsync("plain", all, proxy => KeepAliveAsync("http", proxy.HttpPort));
         await CompareAsync("tls", products, proxy => KeepAliveAsync("https", proxy.HttpsPort));
         await CompareAsync("handshake", products, proxy => HandshakesAsync(proxy.HttpsPort));
         foreach (var (name, megabytes) in loaded)
-            Figures.Report($"gateway.{name}.loaded_mb", megabytes, "MB");
+            ReportMemory($"gateway.{name}.loaded", megabytes);
 
         // Rounds alternate their order, and a ratio compares the same round: the machine's speed drifts.
         async Task CompareAsync(string load, (string Name, BenchedProxy Proxy)[] proxies, Func<BenchedProxy, Task<int>> run)
@@ -46,7 +46,7 @@ internal sealed partial class GatewayBenchmark
                     var before = proxy.Cpu;
                     var requests = await run(proxy);
                     costs[name].Add((proxy.Cpu - before).TotalMicroseconds / requests);
-                    loaded[name] = Math.Max(loaded.GetValueOrDefault(name), proxy.ResidentMegabytes);
+                    loaded[name] = new[] { loaded.GetValueOrDefault(name), proxy.Megabytes }.Max();
                 }
             foreach (var (name, cost) in costs)
             {
@@ -58,6 +58,12 @@ internal sealed partial class GatewayBenchmark
                     Figures.Report($"gateway.{load}_cpu_to_{name}", ratio, "ratio");
             }
         }
+    }
+
+    private static void ReportMemory(string figure, (double Resident, double Anonymous) megabytes)
+    {
+        Figures.Report($"{figure}_mb", megabytes.Resident, "MB");
+        Figures.Report($"{figure}_anonymous_mb", megabytes.Anonymous, "MB");
     }
 
     private static Task<int> KeepAliveAsync(string scheme, int port) => LoadAsync(scheme, port, $"--duration={Seconds}");

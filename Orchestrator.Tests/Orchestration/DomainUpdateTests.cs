@@ -47,7 +47,7 @@ public sealed class DomainUpdateTests
     {
         var tasks = Start("", OnNetwork);
         var view = AssignmentDiff.Between(AssignmentView.Nothing, _plane.State, Node, _ => false).Next;
-        foreach (var (labels, mode) in new[] { ("domain=a.test", PortDetection.Reported), ("domain=a.test domain.port=80", PortDetection.None) })
+        foreach (var (labels, mode) in new[] { ("domain=a.test", PortDetection.Reported), ("domain=a.test domain.port=80", PortDetection.Observed) })
         {
             var before = _plane.State;
             Update(labels);

@@ -49,6 +49,7 @@ internal sealed class GatewayRoutingTests
         rig.Apply(Service("api", task.Spec).At(Host, "/api").With(new GatewayPolicy { StripsPrefix = true }));
         await rig.RawGetAsync(target, "X-Forwarded-Prefix: /forged\r\n");
         Assert.That((task.Requests.Single().Target, task.Headers["X-Forwarded-Prefix"]), Is.EqualTo((expected, "/api")));
+        Assert.That(await rig.RawGetAsync("/api?a", "Accept: text/html\r\n"), Does.Contain("Location: /api/?a\r\n"));
     }
 
     [Test]

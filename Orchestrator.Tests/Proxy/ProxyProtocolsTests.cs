@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Text;
@@ -99,6 +100,8 @@ internal sealed class ProxyProtocolsTests
     }
 
     [TestCase("DELETE", "204 No Content\r\nContent-Length: 7")]
+    [TestCase("POST", "205 Reset Content\r\nContent-Length: 7\r\n\r\nabc")]
+    [TestCase("GET", "200 OK\r\nContent-Length: 0\r\nContent-Length: 0")]
     [TestCase("GET", "304 Not Modified\r\nContent-Length: 7")]
     [TestCase("HEAD", "200 OK\r\nContent-Length: 7")]
     [TestCase("HEAD", "200 OK\r\nTransfer-Encoding: chunked")]
@@ -216,6 +219,23 @@ internal sealed class ProxyProtocolsTests
         Assert.That(response.TrailingHeaders.GetValues("grpc-status"), Is.EqualTo(new[] { "13" }));
         Assert.That(task.Headers["TE"], Is.EqualTo("trailers"));
         await Eventually.True("a counted server error", () => rig.Report is { Requests: [{ Statuses: [0, 0, 0, 0, 1] }], Attempts: [{ Failures: 1 }] });
+    }
+
+    [Test]
+    public async Task HTTP_1_0_is_served_over_TLS()
+    {
+        await using var rig = await StartAsync();
+        var certificate = Certificate(Host);
+        rig.Apply(new ProxyConfig { Services = [Service("shop", (await rig.TaskAsync("shop.1")).Spec)], Certificates = [certificate] });
+        await using var tls = new SslStream(await rig.ConnectAsync(ListenerKind.Https));
+        await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+        {
+            TargetHost = Host,
+            ApplicationProtocols = [new("http/1.0")],
+            RemoteCertificateValidationCallback = (_, presented, _, _) => presented?.Subject == $"CN={Host}",
+        });
+        await tls.WriteAsync("GET / HTTP/1.0\r\nHost: shop.test\r\n\r\n"u8.ToArray());
+        Assert.That(await ReadToEndAsync(tls), Does.EndWith("\r\n\r\nshop.1"));
     }
 
     [Test]

@@ -21,7 +21,7 @@ public sealed record PortScan
     [Key(2)] public DateTimeOffset? WatchUntil { get; init; }
 }
 
-/// <summary>Finds the port for the domains of a task whose service declares none. Pure.</summary>
+/// <summary>Finds the ports on which the task of a service with a domain listens. Pure.</summary>
 internal static class PortDetector
 {
     /// <summary>Programs open their ports one after the other, so a set counts only after this time.</summary>
@@ -42,7 +42,10 @@ internal static class PortDetector
     /// <summary>The ports that receive requests from the proxy, as far as they are known before the task listens.
     /// </summary>
     public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
-        task.Assignment.HttpPorts.Append(IsActive(task) ? ExposedPort(running) : 0)
+        task.Assignment.HttpPorts
+            .Append(task.Assignment.PortDetection != PortDetection.Observed && IsActive(task)
+                ? ExposedPort(running)
+                : 0)
             .Where(port => port > 0).Select(port => (uint)port);
 
     /// <summary>Adds the detected ports to the status of a running container, and delays its running state.</summary>
@@ -57,7 +60,7 @@ internal static class PortDetector
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
         };
-        var isAwaited = exposed == 0 && (mode == PortDetection.Required
+        var isAwaited = exposed == 0 && mode != PortDetection.Observed && (mode == PortDetection.Required
             ? listening.Length != 1
             : listening.IsEmpty && AgeOf(task, running, now) is var age && age >= TimeSpan.Zero && age < StartLimit);
         return !isAwaited || status.State != TaskState.Running || known.State >= TaskState.Running

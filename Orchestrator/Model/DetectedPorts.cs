@@ -33,4 +33,7 @@ public enum PortDetection
 
     /// <summary>The task is part of an update, and does not count as running before its port is clear.</summary>
     Required = 2,
+
+    /// <summary>The service declares its ports. Detection only serves to diagnose a wrong one.</summary>
+    Observed = 3,
 }

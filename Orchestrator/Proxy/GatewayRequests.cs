@@ -50,7 +50,13 @@ internal static class GatewayRequests
         if (route.AllowedClients?.Contains(exchange.Client.Address) == false)
             return LocalReply.Forbidden;
         if (route.StripsPrefix)
+        {
+            // The relative links of a page resolve below the prefix only if its address ends with a slash.
+            if (RequestPath.PathOf(target).SequenceEqual(route.Spec.Path)
+                && HttpMethods.IsGet(exchange.Http.Request.Method) && headers.Accept.ToString().Contains("text/html"))
+                return LocalReply.Redirect(target.Insert(route.Spec.Path.Length, "/"));
             exchange.ForwardedTarget = RequestPath.WithoutSegments(target, route.Spec.Path.Count('/'));
+        }
         return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
     }
 

@@ -22,6 +22,8 @@ internal sealed class ProxyServer : IAsyncDisposable
 {
     private const int BufferBytes = 256 * 1024;
 
+    private static readonly SslApplicationProtocol Http10 = new("http/1.0");
+
     private readonly ImmutableArray<(ListenerKind Kind, Socket Socket)> _listeners;
     private readonly ProxyState _state;
     private readonly ProxyLimits _limits;
@@ -117,6 +119,7 @@ internal sealed class ProxyServer : IAsyncDisposable
 
     private SslServerAuthenticationOptions TlsOptionsFor(string serverName) => new()
     {
+        ApplicationProtocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11, Http10],
         ServerCertificateContext = _state.Table.Certificates.Find(serverName)
             ?? throw new IOException("no certificate for the requested name"),
     };

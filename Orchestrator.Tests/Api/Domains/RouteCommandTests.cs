@@ -62,6 +62,11 @@ internal sealed class RouteCommandTests : RouteFixture
         await AddTaskAsync("shop", 1, listening.Length == 0 ? null : new DetectedPorts { Exposed = exposed, Listening = [.. listening] });
         foreach (var output in await DiagnoseAsync())
             Assert.That(output, Does.Contain($"shop.test of service shop: {status}").And.Contain(cause).And.Contain("--domain-port PORT shop"));
+        await SucceedAsync(Update("shop", "--domain-port 81"));
+        foreach (var output in await DiagnoseAsync())
+            Assert.That(output, Does.Contain(listening.Length == 0
+                ? "shop.test is ready"
+                : $"the route leads to port 81, but the tasks were seen listening only on {listening[0]}"));
         await SucceedAsync(Update("shop", "--domain-port 8080"));
         foreach (var output in await DiagnoseAsync())
             Assert.That(output, Does.Contain("shop.test is ready"));

@@ -20,7 +20,8 @@ internal static class TargetPorts
 
     /// <summary>The same for all tasks of one revision.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision) =>
-        service is null || !NeedsDetection(service.Spec) ? PortDetection.None
+        service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty ? PortDetection.None
+        : !NeedsDetection(service.Spec) ? PortDetection.Observed
         // Not in a rollback, which must also restore tasks whose port was never clear.
         : revision == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused } ? PortDetection.Required

@@ -59,7 +59,9 @@ internal sealed class RouteHealth
         if (route.RedirectTo.Length > 0)
             return null;
         if (ReadyTasksOf(route) > 0)
-            return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec) ? OfExposedPort() : null;
+            return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)
+                ? OfExposedPort()
+                : OfDeclaredPort(route);
         if (_ready.Length == 0 && HasTasksWithoutNetwork())
             return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
                 + "the ingress network", $"replace them with swarmnet service update --force {Name}");
@@ -85,7 +87,7 @@ internal sealed class RouteHealth
         var remedy = route.Tls == CertificateSource.Secret
             ? "store a valid certificate in the secret of --domain-certificate"
             : $"remove the cause, then run swarmnet certificate renew {route.Host}{Namespaces.Flag(_service.Namespace)}"
-                + (status.NextAttempt is { } next ? $", or wait for the attempt at {Text(next)}" : "");
+                + (status.NextAttempt > _now ? $", or wait for the attempt at {Text(status.NextAttempt)}" : "");
         return status.State switch
         {
             CertificateState.Valid => null,
@@ -116,6 +118,16 @@ internal sealed class RouteHealth
             .SelectMany(task => task.Status.Detected is { Exposed: 0 } detected ? detected.Listening : [])
             .Distinct().Order(),
     ];
+
+    private RouteProblem? OfDeclaredPort(HttpRoute route) => _ready.All(task =>
+        task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
+        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task)))
+            ? new(
+                RouteDto.WrongPort,
+                $"the route leads to port {PortsOf(route)[0]}, but the tasks were seen listening only on "
+                    + string.Join(", ", _ready[0].Status.Detected!.Listening),
+                route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPort)
+            : null;
 
     /// <summary>A program that is configured for another port than its image exposes.</summary>
     private RouteProblem? OfExposedPort() => _ready.Select(task => task.Status.Detected).All(detected =>

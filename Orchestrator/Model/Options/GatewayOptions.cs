@@ -22,7 +22,8 @@ public static class GatewayOptions
     private const int MaxItems = 100;
 
     public static readonly ServiceOption<ImmutableArray<HttpRoute>> Domains = new(
-        "swarmnet.domain", ItemList("domain", ParseDomain, "HOST[/PATH][=PORT]", MaxDomains) with
+        "swarmnet.domain", ItemList(
+            "domain", ParseDomain, "HOST[/PATH][=PORT] without a scheme, such as example.com/api=8080", MaxDomains) with
         {
             ItemKey = RouteKey,
         })

@@ -131,13 +131,15 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         Count(hasFailed: status >= StatusCodes.Status500InternalServerError);
         if (HasServerError && (Next = ChooseRetry(wasSent: true)) is not null)
             return false;
+        MergeEqualLengths(proxyResponse.Content.Headers);
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         var response = httpContext.Response;
 
         // YARP drops this header, but the application decides on it.
         if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
             response.Headers.StrictTransportSecurity = security.ToString();
-        if (status is StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent)
+        var mayHaveBody = status is not (StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent);
+        if (!mayHaveBody)
             response.ContentLength = null; // Kestrel would fail the response
         StickyCookies.Update(exchange, exchange.Backend!);
         exchange.Respond(status);
@@ -148,7 +150,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             exchange.Backend.Breaker.Succeed();
         if (isStream)
             await response.Body.FlushAsync(cancellationToken); // the headers would wait for the first byte
-        return true;
+        return mayHaveBody;
     }
 
     public override ValueTask TransformResponseTrailersAsync(
@@ -164,6 +166,14 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     private static bool IsGrpcType(string? type) =>
         type?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
         && type.AsSpan("application/grpc".Length) is [] or ['+' or ';', ..];
+
+    /// <summary>Kestrel refuses a repeated length, which browsers accept if the values are equal.</summary>
+    private static void MergeEqualLengths(HttpContentHeaders headers)
+    {
+        if (headers.NonValidated.TryGetValues("Content-Length", out var lengths) && lengths.Count > 1
+            && lengths.Distinct().ToArray() is [var length] && headers.Remove("Content-Length"))
+            headers.TryAddWithoutValidation("Content-Length", length);
+    }
 
     private static bool HasBodyOfUnknownLength(HttpResponse response) =>
         response is { ContentLength: null, StatusCode: >= 200 and not (204 or 205 or 304) }

@@ -62,7 +62,7 @@ internal static class CertificateCommands
                 new("Issuer", "ISSUER", one => one.Issuer ?? ""),
                 new("Services", "SERVICES", one => string.Join(", ", one.Services)),
                 new("Expires", "EXPIRES", one => Relative(one.NotAfter, run.Now)),
-                new("NextAttempt", "NEXT ATTEMPT",
+                new("NextAttempt", "NEXT RENEWAL",
                     one => one.NextAttempt <= run.Now ? "now" : Relative(one.NextAttempt, run.Now)),
                 new("Error", "ERROR", one => ShownWords.Truncate(one.Error ?? "", errorLength)),
             ],

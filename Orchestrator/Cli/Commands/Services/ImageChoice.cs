@@ -84,7 +84,7 @@ internal static class ImageChoice
             {
                 if (isNamed && spec.TaskTemplate?.Placement is { } placement)
                     placement.Platforms = null; // what the tag means now may have others
-                run.Error.WriteLine($"Warning: {asked} is not pinned to a digest: {e.Message}. "
+                run.Error.WriteLine($"Warning: {asked} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
                     + "Each node resolves the tag itself, so tasks may run different versions of the image.");
             }
             if (isDenied && auth is null)
