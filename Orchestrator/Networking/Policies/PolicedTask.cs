@@ -15,9 +15,9 @@ internal sealed record PolicedTask(
 
     /// <summary>Pure.</summary>
     /// <param name="previous">the last result: the tasks of a removed service keep their policy</param>
-    internal static ImmutableArray<PolicedTask> AllOf(NetworkWishes wishes, ImmutableArray<PolicedTask> previous)
+    internal static ImmutableArray<PolicedTask> AllOf(NetworkWishes desired, ImmutableArray<PolicedTask> previous)
     {
-        var view = wishes.View;
+        var view = desired.View;
         if (previous.IsEmpty && view.Services.Values.All(service => service.Policy is null))
             return [];
         var before = previous.ToDictionary(task => task.Id);
@@ -28,7 +28,7 @@ internal sealed record PolicedTask(
                 : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
 
-        var unlisted = wishes.Joining.Values.Where(task => !task.IsGuest && !view.Tasks.ContainsKey(task.Task.Value))
+        var unlisted = desired.Joining.Values.Where(task => !task.IsGuest && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? CloseIfInDoubt(task, view))
             .OfType<PolicedTask>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
         if (unlisted.Length == 0)

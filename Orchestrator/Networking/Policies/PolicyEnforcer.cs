@@ -28,16 +28,16 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
     /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
     /// <param name="isUnknown">the router's contents are unknown</param>
     /// <exception cref="NetworkException">the allow-lists cannot be applied, so no task may start</exception>
-    internal async Task FilterAsync(NetworkWishes wishes, bool isUnknown, CancellationToken ct)
+    internal async Task FilterAsync(NetworkWishes desired, bool isUnknown, CancellationToken ct)
     {
         if (isUnknown)
         {
             _filter = null;
             _shaper.Forget();
         }
-        var tasks = PolicedTask.AllOf(wishes, [.. _tasks]);
+        var tasks = PolicedTask.AllOf(desired, [.. _tasks]);
         _tasks = [.. tasks];
-        var filter = CallerFilter.Of(wishes.View, tasks);
+        var filter = CallerFilter.Of(desired.View, tasks);
         var changes = filter.ChangesSince(_filter);
         _filter = null;
         if (changes.Length > 0)

@@ -9,14 +9,14 @@ internal static class ProxyConfigs
     /// <param name="before">
     /// its services keep their virtual addresses after their last mesh port, because open connections stay at the proxy
     /// </param>
-    internal static ProxyConfig Of(NetworkWishes wishes, ProxyConfig? before = null)
+    internal static ProxyConfig Of(NetworkWishes desired, ProxyConfig? before = null)
     {
-        var view = wishes.View;
+        var view = desired.View;
         var retained = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
             .Select(service => service.Id).ToHashSet();
         if (retained.Count == 0 && view.Services.Values.All(service => service.Http is null))
             return new ProxyConfig();
-        var services = ServicesOf(view, LocalNetworks(wishes), retained);
+        var services = ServicesOf(view, LocalNetworks(desired), retained);
         if (services.IsEmpty)
             return new ProxyConfig();
         var serving = view.Tasks.Values.Where(task => task.Serves && !task.Addresses.IsEmpty)
@@ -44,18 +44,18 @@ internal static class ProxyConfigs
 
     /// <summary>A joining task's first call neither bypasses the mesh nor comes from an unknown caller.</summary>
     /// <param name="mesh">as in the router's rules</param>
-    internal static bool IsMeshReady(NetworkWishes wishes, MeshDiversion mesh, TaskId id)
+    internal static bool IsMeshReady(NetworkWishes desired, MeshDiversion mesh, TaskId id)
     {
-        if (mesh.HasFailed || wishes.Joining.GetValueOrDefault(id) is not { } joining)
+        if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
             return true;
-        var networks = Callable(wishes, joining.Networks.Select(joined => joined.Network.Id));
-        var targets = MeshTargets(ServicesOf(wishes.View, networks, retained: [])).ToArray();
+        var networks = Callable(desired, joining.Networks.Select(joined => joined.Network.Id));
+        var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
         if (targets.Length == 0)
             return true;
 
         // An attached container or a task that the view lacks never becomes a caller.
         return targets.All(mesh.Targets.Contains)
-            && (wishes.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, wishes.View)
+            && (desired.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, desired.View)
                 || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
     }
 
@@ -77,15 +77,15 @@ internal static class ProxyConfigs
         from port in service.Http.MeshPorts
         select new MeshTarget(address, port);
 
-    private static HashSet<NetworkId> LocalNetworks(NetworkWishes wishes) => Callable(
-        wishes,
-        wishes.View.Tasks.Values.Where(task => task.Node == wishes.View.Self)
+    private static HashSet<NetworkId> LocalNetworks(NetworkWishes desired) => Callable(
+        desired,
+        desired.View.Tasks.Values.Where(task => task.Node == desired.View.Self)
             .SelectMany(task => task.Addresses).Select(address => address.Network)
-            .Concat(wishes.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
+            .Concat(desired.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
 
     /// <summary>Without the ingress network, whose tasks cannot call each other.</summary>
-    private static HashSet<NetworkId> Callable(NetworkWishes wishes, IEnumerable<NetworkId> networks) =>
-        [.. networks.Intersect(wishes.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
+    private static HashSet<NetworkId> Callable(NetworkWishes desired, IEnumerable<NetworkId> networks) =>
+        [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 
     private static ProxyService RowOf(RoutedService service, HashSet<NetworkId> networks) => new()
     {

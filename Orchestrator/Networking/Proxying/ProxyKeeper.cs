@@ -28,7 +28,7 @@ internal sealed partial class ProxyKeeper(
     private readonly TproxyProbe _tproxy =
         new(ct => ProxyRules.ProbeTproxyAsync(programs, settings.HasIpv6, ct), time, logger);
 
-    private NetworkWishes? _wishes;
+    private NetworkWishes? _desired;
     private ProxyConfig _config = new();
     private byte[] _bytes = [];
 
@@ -68,14 +68,14 @@ internal sealed partial class ProxyKeeper(
     /// <summary>
     /// When it returns, every proxy has applied the configuration or was killed. Failures go to <see cref="Error"/>.
     /// </summary>
-    /// <param name="wishes">their routes are in the kernel already</param>
-    internal async Task ApplyAsync(NetworkWishes wishes, CancellationToken ct)
+    /// <param name="desired">its routes are in the kernel already</param>
+    internal async Task ApplyAsync(NetworkWishes desired, CancellationToken ct)
     {
         await _turn.WaitAsync(ct);
         try
         {
             if (!_isRemoved)
-                Report(await ReconcileAsync(wishes, ct));
+                Report(await ReconcileAsync(desired, ct));
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
@@ -107,12 +107,12 @@ internal sealed partial class ProxyKeeper(
     public void Dispose() => _turn.Dispose();
 
     /// <returns>the error to report</returns>
-    private async Task<string> ReconcileAsync(NetworkWishes wishes, CancellationToken ct)
+    private async Task<string> ReconcileAsync(NetworkWishes desired, CancellationToken ct)
     {
-        if (!ReferenceEquals(wishes, _wishes))
+        if (!ReferenceEquals(desired, _desired))
         {
-            _config = ProxyConfigs.Of(wishes, _config);
-            (_wishes, _bytes) = (wishes, RecordSerializer.Serialize(_config));
+            _config = ProxyConfigs.Of(desired, _config);
+            (_desired, _bytes) = (desired, RecordSerializer.Serialize(_config));
         }
         if (!ProxyConfigs.NeedsProxy(_config))
         {
@@ -121,7 +121,7 @@ internal sealed partial class ProxyKeeper(
             if (Directory.Exists(_directory))
                 await ConfigureAsync(ct);
             else
-                (_wishes, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
+                (_desired, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
             return "";
         }
         Directory.CreateDirectory(settings.MemoryDirectory);
