@@ -11,6 +11,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
+export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # idle threads would spin on cores that other tests need
 
 tier=sample
 case ${1:-} in --all | --long) tier=${1#--}; shift ;; esac
@@ -57,7 +58,7 @@ lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,ClusterKeys}Tests
 lane gateway Integration.{Gateway,Certificate,Canary,NetworkPolicy}LabTests
 lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests \
-  {Namespace,SecurityContext,PushedImage,PortInference}LabTests Chaos.ChaosTests
+  {Namespace,SecurityContext,PushedImage,PortInference}LabTests Chaos.ChaosTests Page.{TeamPage,Terminal}Tests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
 filters[unit]=${unclaimed:1}
@@ -105,20 +106,25 @@ filter_needs_releases() {
   return 1
 }
 
+# Linux shares the cores equally between sessions, whatever the priorities in them, so this needs a session of its own.
+when_idle() { setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh "$@"; }
+
 run_all() {
-  # CPU-bound work ends before real daemons start, whose timeouts it would overrun. Lint only takes idle time.
-  step lint nice -n 19 scripts/lint.sh &
+  # CPU-bound work ends before real daemons start, whose timeouts it would overrun. Lint only takes idle time, most of
+  # which is in the last lane.
+  step lint when_idle scripts/lint.sh &
   run_unit & local busy=($!)
   { step released-builds scripts/build-releases.sh; run engines; } & busy+=($!)
   build_native
   wait "${busy[@]}"
-  run labs &
-  run daemons &
-  { run networks; run gateway; run upgrades; } &
+  run labs & busy=($!)
+  run daemons & busy+=($!)
+  { run networks; run gateway; run upgrades; } & busy+=($!)
   run applications
-  wait
+  wait "${busy[@]}"
   # These tests count single lost requests or use the default timeouts, so they need a quiet machine.
   run alone
+  wait
 }
 
 run_long() {

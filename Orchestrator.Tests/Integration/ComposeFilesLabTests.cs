@@ -42,7 +42,7 @@ internal sealed class ComposeFilesLabTests
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
     }
 
-    [Test]
+    [Test, Category("Long")]
     public async Task Our_client_makes_the_same_stacks_but_for_what_is_meant()
     {
         // What the two clients say differs on purpose. Where they agree that a stack can be deployed, or that it cannot,

@@ -32,8 +32,9 @@ internal sealed class UpgradeTests(string release)
         _nodes.Clear();
     }
 
-    [Test]
-    public async Task Hosts_are_upgraded_in_any_order_and_nothing_stops([Values(1, 2)] int seed)
+    [TestCase(1)]
+    [TestCase(2, Category = "Long")]
+    public async Task Hosts_are_upgraded_in_any_order_and_nothing_stops(int seed)
     {
         await StartAsync(managers: 3, workers: 2);
         var chance = new Random(seed);
