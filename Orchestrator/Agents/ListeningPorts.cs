@@ -54,8 +54,8 @@ internal static class ListeningPorts
     }
 
     /// <summary>
-    /// A node's proxy has a connection to the process. Proxies close their idle connections to a task before it is told
-    /// to stop, so this is a request in flight.
+    /// A node's proxy has a connection to the process. Proxies close their idle connections to a task before the task
+    /// is stopped, so this is a request in flight.
     /// </summary>
     public static bool HaveProxiedRequests(int pid) => TableOf(pid) is { } table && HaveProxiedRequests(table);
 
