@@ -17,6 +17,8 @@ public sealed record StackPlan
 
     public required ImmutableArray<PlannedFile> Configs { get; init; }
 
+    public ImmutableArray<PlannedServiceName> ServiceNames { get; init; } = [];
+
     /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
     public ImmutableArray<string> LocalFolders { get; init; } = [];
 
@@ -36,7 +38,13 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlac
 public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments);
 
 /// <param name="Request">null: others made it, and it must be there</param>
-public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place);
+public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place)
+{
+    /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
+    public bool IsCommon { get; init; }
+}
+
+public sealed record PlannedServiceName(ServiceNameSpecDto Spec, ComposePlace Place);
 
 /// <summary>A secret or a config.</summary>
 /// <param name="Request">null: others made it, and it must be there</param>

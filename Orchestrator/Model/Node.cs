@@ -173,6 +173,15 @@ public enum AgentAbilities
 
     /// <summary>It runs the proxy for domains and the mesh, and enforces network policies.</summary>
     Gateway = 65536,
+
+    /// <summary>It runs init containers and sidecars, and supports scratch volumes and secrets as variables.</summary>
+    Pods = 131072,
+
+    /// <summary>It resolves and balances service names.</summary>
+    ServiceNames = 262144,
+
+    /// <summary>It moves, backs up and restores volumes.</summary>
+    VolumeTransfers = 524288,
 }
 
 public enum NodeState

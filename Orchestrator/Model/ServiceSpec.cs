@@ -58,6 +58,9 @@ public sealed record TaskTemplate
 
     /// <summary>Empty: the network that the runtime gives, and for published ports that of the cluster.</summary>
     [Key(6)] public ImmutableArray<NetworkAttachment> Networks { get; init; } = [];
+
+    /// <summary>Null if the task has only its main container.</summary>
+    [Key(7)] public PodSpec? Pod { get; init; }
 }
 
 /// <summary>How many tasks there are, and whether they are to end.</summary>

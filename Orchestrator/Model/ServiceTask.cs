@@ -114,6 +114,9 @@ public sealed record TaskStatus
     /// <summary>Null unless the service has a domain without a declared port, and the node has found ports.</summary>
     [Key(7)] public DetectedPorts? Detected { get; init; }
 
+    /// <summary>In the order of <see cref="PodSpec.Containers"/>.</summary>
+    [Key(8)] public ImmutableArray<PodContainerStatus> Containers { get; init; } = [];
+
     /// <summary>
     /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
     /// </summary>

@@ -31,6 +31,10 @@ namespace Orchestrator.Model;
 [Union(25, typeof(AcmeSettings))]
 [Union(26, typeof(AcmeAccount))]
 [Union(27, typeof(InternalCa))]
+[Union(28, typeof(ServiceNameRecord))]
+[Union(29, typeof(VolumeMove))]
+[Union(30, typeof(BackupPolicy))]
+[Union(31, typeof(BackupRun))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -76,6 +80,10 @@ public enum Table
     AcmeSettings = 25,
     AcmeAccounts = 26,
     InternalCas = 27,
+    ServiceNames = 28,
+    VolumeMoves = 29,
+    BackupPolicies = 30,
+    BackupRuns = 31,
 }
 
 /// <summary>System data of an object.</summary>

@@ -57,6 +57,8 @@ public enum InviteOutcome
 [Union(7, typeof(AuditStreamRequest))]
 [Union(8, typeof(TrafficStreamRequest))]
 [Union(9, typeof(AccessLogStreamRequest))]
+[Union(10, typeof(VolumeTransferStreamRequest))]
+[Union(11, typeof(ResticStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

@@ -5,6 +5,17 @@ namespace Orchestrator.Runtime;
 /// <summary>A runtime that has named volumes.</summary>
 public interface IVolumeRuntime
 {
+    /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>
+    /// <exception cref="RuntimeException">Rejected: its data is not in a directory that the daemon can reach</exception>
+    Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        throw new NotImplementedException();
+
+    /// <summary>Creates an empty local volume with the id as its label, unless it exists with that id.</summary>
+    /// <returns>the host directory for its data</returns>
+    /// <exception cref="RuntimeException">Rejected: another volume has the name</exception>
+    Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        throw new NotImplementedException();
+
     /// <summary>Deletes the volume and the stopped task containers that hold it. Succeeds if it is gone.</summary>
     /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>
     Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct);

@@ -52,6 +52,9 @@ public static class Formats
     /// <summary>Domains, certificates, the mesh and network policies.</summary>
     public const int Gateway = 13;
 
+    /// <summary>Pods, service names, and the moves and backups of volumes.</summary>
+    public const int Pods = 14;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {
@@ -103,6 +106,7 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
+        { Status.Containers.IsEmpty: false } => Pods,
         { Status.Detected: not null } => Gateway,
         { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Lifecycle,
         { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Lifecycle,
@@ -113,6 +117,7 @@ public static class Formats
 
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
+        { Template.Pod: not null } => Pods,
         { Namespace.Length: > 0 } => Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,

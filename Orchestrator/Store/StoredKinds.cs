@@ -12,7 +12,7 @@ internal static class StoredKinds
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
     /// its state would diverge. Lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 13;
+    public const int CurrentFormat = 14;
 
     public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
     {
@@ -115,12 +115,23 @@ internal static class StoredKinds
 
     public static readonly StoredKind<InternalCa> InternalCas = new(Table.InternalCas, "internal CA", Formats.Gateway);
 
+    public static readonly StoredKind<ServiceNameRecord> ServiceNames =
+        new(Table.ServiceNames, "service name", Formats.Pods);
+
+    public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume move", Formats.Pods);
+
+    public static readonly StoredKind<BackupPolicy> BackupPolicies =
+        new(Table.BackupPolicies, "backup policy", Formats.Pods);
+
+    public static readonly StoredKind<BackupRun> BackupRuns = new(Table.BackupRuns, "backup run", Formats.Pods);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
+        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns,
     ];
 
     /// <summary>Indexed by table number.</summary>

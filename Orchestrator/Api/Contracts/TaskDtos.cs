@@ -61,6 +61,9 @@ public sealed record TaskStatusDto
 
     public ContainerStatusDto? ContainerStatus { get; set; }
 
+    /// <summary>Not in Docker's API: the init containers and sidecars.</summary>
+    public IReadOnlyList<PodContainerStatusDto>? Containers { get; set; }
+
     public PortStatusDto PortStatus { get; set; } = new();
 }
 

@@ -8,6 +8,9 @@ public sealed record TaskSpecDto
 {
     public ContainerSpecDto? ContainerSpec { get; set; }
 
+    /// <summary>Not in Docker's API. An update without it keeps the pod; one without containers removes it.</summary>
+    public PodDto? Pod { get; set; }
+
     /// <summary>Known only to be refused.</summary>
     public JsonElement? PluginSpec { get; set; }
 

@@ -307,7 +307,8 @@ public static class ServiceOptions
     static ServiceOptions()
     {
         foreach (var option in GatewayOptions.All.Concat(HttpOptions.All).Concat(CanaryOptions.All)
-            .Concat(NetworkPolicyOptions.All))
+            .Concat(NetworkPolicyOptions.All).Concat(PodOptions.All).Concat(ContainerOptions.All)
+            .Concat(IdentityOptions.All))
             ByLabel.Add(option.Label, option);
     }
 

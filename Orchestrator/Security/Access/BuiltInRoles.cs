@@ -9,7 +9,7 @@ internal static class BuiltInRoles
 
     private static readonly AccessRole Viewer = new(Permission.Each(
         Read, "certificate", "config", "event", "image", "info", "log", "network", "node", "overview", "route",
-        "secret", "service", "service-account", "task", "usage", "volume"));
+        "secret", "service", "service-account", "service-name", "task", "usage", "volume", "volume-backup"));
 
     private static readonly AccessRole Deployer = new(
         Viewer.Permissions,
@@ -20,6 +20,9 @@ internal static class BuiltInRoles
         Permission.Each(Update, "certificate", "config", "secret", "service", "task-archive", "volume"),
         Permission.Each(
             Delete, "config", "deploy-webhook", "network", "secret", "service", "service-account", "volume"),
+        Permission.Each(Create, "service-name", "volume-backup"),
+        Permission.Each(Update, "service-name", "volume-backup"),
+        Permission.Each(Delete, "service-name", "volume-backup"),
         Permission.Each(Rollback, "config", "secret", "service"),
         Permission.Each(Plan, "service"),
         Permission.Each(Prune, "network"));

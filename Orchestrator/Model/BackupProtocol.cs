@@ -1,0 +1,6 @@
+using MessagePack;
+
+namespace Orchestrator.Model;
+
+[MessagePackObject]
+public sealed record ResticStreamRequest : StreamRequest;
