@@ -9,6 +9,11 @@ public sealed record ManifestFile(ComposeFile File, byte[] Content);
 /// <summary>One Kubernetes object.</summary>
 public sealed class Manifest
 {
+    /// <summary>The field that replaces the data in <see cref="ToStoredText"/>.</summary>
+    internal const string StoredKeys = "storedKeys";
+
+    internal const string HookAnnotation = "helm.sh/hook";
+
     public required string ApiVersion { get; init; }
 
     public required string Kind { get; init; }
@@ -22,9 +27,29 @@ public sealed class Manifest
 
     internal YamlMap Body { get; init; } = null!;
 
+    /// <summary>Warnings about the YAML of the files. Only the first object of a read has them.</summary>
+    internal ImmutableArray<ComposeProblem> Warnings { get; set; } = [];
+
     /// <summary>
     /// YAML that reads back as an equivalent object. A Secret or ConfigMap keeps only its keys, and then stands for
     /// secrets or configs that exist already.
     /// </summary>
-    public string ToStoredText() => throw new NotImplementedException();
+    public string ToStoredText() =>
+        YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, dollarsAreText: false);
+
+    private YamlMap WithoutValues()
+    {
+        if (Body.Find(StoredKeys) is not null)
+            return Body;
+        string[] holders = ["data", "stringData", "binaryData"];
+        var keys = holders.SelectMany(holder => (Body.Find(holder) as YamlMap)?.Entries ?? [])
+            .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Place));
+        var body = holders.Aggregate(Body, (map, holder) => map.Without(holder))
+            .With(StoredKeys, new YamlList([.. keys], Place));
+        if (Body.Find("metadata") is not YamlMap metadata || metadata.Find("annotations") is not YamlMap annotations)
+            return body;
+        // Other annotations may repeat the values, as kubectl's copy of the last applied object does.
+        YamlMap kept = new([.. annotations.Entries.Where(entry => entry.Key == HookAnnotation)], Place);
+        return body.With("metadata", metadata.With("annotations", kept));
+    }
 }

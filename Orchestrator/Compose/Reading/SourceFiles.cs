@@ -5,10 +5,10 @@ namespace Orchestrator.Compose.Reading;
 /// <summary>Reads what the files name, and no more than anybody needs.</summary>
 internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
 {
-    private const int Most = 500;
-    private const int Largest = 1_000_000;
+    public const int Largest = 1_000_000;
+    public const int LargestTogether = 64_000_000;
 
-    private const int LargestTogether = 64_000_000;
+    private const int Most = 500;
 
     private int _count;
     private long _bytes;

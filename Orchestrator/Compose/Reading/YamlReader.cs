@@ -23,6 +23,7 @@ internal sealed class YamlReader
     private readonly ComposeFile _file;
     private readonly ProblemList _problems;
     private readonly Dictionary<string, YamlValue> _anchors = new(StringComparer.Ordinal);
+    private bool _allowsRepeats;
     private long _weight;
     private Mark _last = Mark.Empty;
 
@@ -30,12 +31,19 @@ internal sealed class YamlReader
         (_text, _parser, _file, _problems) = (text, new Parser(new StringReader(text)), file, problems);
 
     /// <exception cref="ComposeException">it is no YAML, or too much</exception>
-    public static YamlValue Read(string text, ComposeFile file, ProblemList problems)
+    public static YamlValue Read(string text, ComposeFile file, ProblemList problems) =>
+        Parse(new YamlReader(text, file, problems), reader => reader.ReadDocument());
+
+    /// <summary>Every document. A key may be repeated with the same scalar, as templates often do.</summary>
+    /// <exception cref="ComposeException">the text is invalid or too large</exception>
+    public static List<YamlValue> ReadAll(string text, ComposeFile file, ProblemList problems) =>
+        Parse(new YamlReader(text, file, problems) { _allowsRepeats = true }, reader => reader.ReadDocuments());
+
+    private static T Parse<T>(YamlReader reader, Func<YamlReader, T> read)
     {
-        var reader = new YamlReader(text, file, problems);
         try
         {
-            return reader.ReadDocument();
+            return read(reader);
         }
         catch (YamlException e)
         {
@@ -58,6 +66,19 @@ internal sealed class YamlReader
         var next = Take();
         return next is StreamEnd ? value
             : throw Refuse(next, "a second YAML document starts here: move it to a separate file");
+    }
+
+    private List<YamlValue> ReadDocuments()
+    {
+        var documents = new List<YamlValue>();
+        Take();
+        while (Take() is not StreamEnd)
+        {
+            documents.Add(ReadValue(0));
+            Take();
+            _anchors.Clear();
+        }
+        return documents;
     }
 
     private ComposeException NoYaml(Mark at, string why) => _problems.Fatal(PlaceOf(at),
@@ -156,7 +177,7 @@ internal sealed class YamlReader
 
     private YamlMap ReadMap(ComposePlace place, int depth)
     {
-        var own = new Dictionary<string, ComposePlace>(StringComparer.Ordinal);
+        var own = new Dictionary<string, YamlEntry>(StringComparer.Ordinal);
         var entries = ImmutableArray.CreateBuilder<YamlEntry>();
         var merged = new List<YamlMap>();
         while (!Ends<MappingEnd>())
@@ -164,15 +185,18 @@ internal sealed class YamlReader
             if (ReadValue(depth + 1) is not YamlText key)
                 throw _problems.Fatal(place, "a list or a map cannot be used as a key");
             var value = ReadValue(depth + 1);
+            var added = new YamlEntry(key.Text, key.Place, value);
             if (key is { Text: MergeKey, IsQuoted: false })
                 merged.AddRange(Sources(value));
-            else if (own.TryAdd(key.Text, key.Place))
-                entries.Add(new YamlEntry(key.Text, key.Place, value));
-            else
-                _problems.Error(key.Place, $"duplicate key {key.Text}: first defined on line {own[key.Text].Line}");
+            else if (own.TryAdd(key.Text, added))
+                entries.Add(added);
+            else if (!(_allowsRepeats && value is YamlText { Text: var text }
+                && text == (own[key.Text].Value as YamlText)?.Text))
+                _problems.Error(
+                    key.Place, $"duplicate key {key.Text}: first defined on line {own[key.Text].KeyPlace.Line}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
-            if (own.TryAdd(entry.Key, entry.KeyPlace))
+            if (own.TryAdd(entry.Key, entry))
                 entries.Add(entry);
         return new YamlMap(entries.ToImmutable(), place);
     }

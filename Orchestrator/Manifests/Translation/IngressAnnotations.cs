@@ -1,0 +1,66 @@
+using Orchestrator.Manifests.Schema;
+using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
+
+namespace Orchestrator.Manifests.Translation;
+
+/// <summary>The annotations with which an Ingress configures its controller.</summary>
+internal static class IngressAnnotations
+{
+    public const string RewriteTarget = "nginx.ingress.kubernetes.io/rewrite-target";
+
+    /// <summary>Parts of the names of annotations that restrict access, or can.</summary>
+    private static readonly string[] Restrictions =
+    [
+        "auth", "whitelist", "allowlist", "allow-list", "blacklist", "denylist", "deny-list", "snippet", "middlewares",
+        "plugins", "inbound-cidrs", "security-groups", "waf", "modsecurity",
+    ];
+
+    /// <summary>Prefixes of annotations that only describe the object, or ask for what the gateway does.</summary>
+    private static readonly string[] Informational =
+    [
+        "kubernetes.io/ingress.class", "kubernetes.io/tls-acme", "kubectl.kubernetes.io/", "cert-manager.io/",
+        "meta.helm.sh/", "helm.sh/", RewriteTarget,
+    ];
+
+    /// <returns>the options for the services behind the Ingress</returns>
+    public static OptionSet Translate(Field annotations)
+    {
+        var options = new OptionSet();
+        foreach (var (key, annotation) in annotations.Entries)
+        {
+            var text = annotation.Text ?? "";
+            switch (key.Replace("nginx.ingress.kubernetes.io/", "nginx/", StringComparison.Ordinal))
+            {
+                case var _ when key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal):
+                    options.Set(key, text, annotation);
+                    break;
+                case "nginx/whitelist-source-range" or "nginx/allowlist-source-range":
+                    options.Set(GatewayOptions.AllowedClients, text, annotation);
+                    break;
+                case "nginx/ssl-redirect":
+                    options.Set(GatewayOptions.HttpsRedirect, annotation.Flag == false ? "false" : null, annotation);
+                    break;
+                case "nginx/proxy-read-timeout":
+                    options.Set(HttpOptions.Timeout, $"{text.TrimEnd('s')}s", annotation);
+                    break;
+                case "nginx/backend-protocol" or "nginx/ssl-passthrough":
+                    if (text != "HTTP" && annotation.Flag != false)
+                        annotation.Error("is not supported: the gateway sends plain HTTP to tasks");
+                    break;
+                case var _ when Informational.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)):
+                    break;
+                case var _ when Restrictions.Any(part => key.Contains(part, StringComparison.Ordinal))
+                    || text == "internal":
+                    annotation.Error("is not supported, and the site would be open without it: use the annotations "
+                        + $"{GatewayOptions.BasicAuth.Label} or {GatewayOptions.AllowedClients.Label}");
+                    break;
+                default:
+                    annotation.Warn("has no effect: the gateway's options are the annotations swarmnet.domain.* and "
+                        + "swarmnet.http.*");
+                    break;
+            }
+        }
+        return options;
+    }
+}

@@ -1,0 +1,150 @@
+using Orchestrator.Compose.Reading;
+using Orchestrator.Manifests.Schema;
+using Orchestrator.Model.Options;
+
+namespace Orchestrator.Manifests.Translation;
+
+/// <summary>Turns the Ingresses of a namespace into domains of their backends.</summary>
+internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
+{
+    private const string AnyHost = "*";
+
+    private readonly OrderedDictionary<string, Route> _routes = new(StringComparer.Ordinal);
+
+    public static void Apply(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
+    {
+        var routes = new IngressRoutes(set, services, files);
+        foreach (var ingress in set.All("Ingress"))
+            routes.Add(ingress);
+        foreach (var group in routes._routes.Values.GroupBy(route => route.Backend))
+            Configure(group.Key, [.. group]);
+    }
+
+    private static void Configure(Workload workload, Route[] routes)
+    {
+        var (options, first) = (workload.Options, routes[0]);
+        options.Set(GatewayOptions.Domains, string.Join(',', routes.Select(one => $"{one.Name}={one.Port}")), first.Field);
+        if (Array.Find(routes, one => !one.Options.Labels.SequenceEqual(first.Options.Labels)) is { } other)
+            other.Field.Error($"the annotations differ from those of the route at {first.Field.Place}, but all routes "
+                + $"to {workload.Source.Kind} {workload.Source.Name} share their options");
+        if (!routes.Any(one => one.HasTls))
+            options.Set(GatewayOptions.Tls, "off", first.Field);
+        else if (routes.Any(one => !one.HasTls && !one.Name.StartsWith(AnyHost + "/", StringComparison.Ordinal)
+            && one.Name != AnyHost))
+            first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS, because one of them is");
+        if (routes.SelectMany(one => one.Certificate).Distinct().ToArray() is [_, ..] secrets)
+            options.Set(GatewayOptions.Certificates, string.Join(',', secrets), first.Field);
+        var prefixed = routes.Where(one => one.Name.Contains('/')).ToArray();
+        if (prefixed.Any(one => one.StripsPrefix))
+        {
+            options.Set(GatewayOptions.StripPrefix, "true", first.Field);
+            Array.Find(prefixed, one => !one.StripsPrefix)?.Field.Error(
+                $"another route to {workload.Source.Name} removes its prefix, which then applies to all of them");
+        }
+        foreach (var (label, value) in first.Options.Labels)
+            options.Labels[label] = value;
+    }
+
+    /// <returns>the prefix, without a final slash, and whether it is removed from requests</returns>
+    private static (string Prefix, bool IsStripped) ReadPath(Field rule, Field rewrite)
+    {
+        var path = rule["path"].Text ?? "/";
+        if (rule["pathType"].Text == "Exact")
+            rule["pathType"].Warn("Exact is served as a prefix, so the paths below it are routed too");
+        (string Suffix, string Target)[] forms = [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
+        foreach (var (suffix, target) in forms)
+            if (path.EndsWith(suffix, StringComparison.Ordinal) && rewrite.Text == target)
+                return (path[..^suffix.Length].TrimEnd('/'), true);
+        var prefix = (path.EndsWith("/*", StringComparison.Ordinal) ? path[..^1] : path).TrimEnd('/');
+        if (rewrite.Text is not (null or "/"))
+            rewrite.Error("is not supported: only the removal of a prefix is, with the path /PREFIX(/|$)(.*) and /$2");
+        else if (rewrite.Text is not null && prefix.Length > 0)
+            rewrite.Warn("only the prefix of the route is removed, and the rest of the path is kept");
+        return (prefix, rewrite.Text is not null);
+    }
+
+    private void Add(KubernetesObject ingress)
+    {
+        var spec = ingress.Spec;
+        var options = IngressAnnotations.Translate(ingress.Annotations);
+        var tls = spec["tls"].Items.Select(item => (Hosts: item["hosts"].Texts, Secrets: Certificate(item))).ToArray();
+        foreach (var rule in spec["rules"].Items)
+        {
+            var host = rule["host"].Text ?? AnyHost;
+            foreach (var path in rule["http"]["paths"].Items)
+            {
+                var (prefix, isStripped) = ReadPath(path, ingress.Annotations[IngressAnnotations.RewriteTarget]);
+                AddRoute(host, prefix, isStripped, path, path["backend"]);
+            }
+        }
+        if (spec["defaultBackend"] is { Exists: true } fallback)
+            foreach (var host in spec["rules"].Items.Select(rule => rule["host"].Text ?? AnyHost).Append(AnyHost))
+                if (!_routes.ContainsKey(host))
+                    AddRoute(host, "", false, fallback, fallback);
+
+        void AddRoute(string host, string prefix, bool isStripped, Field field, Field backend)
+        {
+            if (prefix is [not '/', ..] || (host + prefix).AsSpan().ContainsAny(",=\n")
+                || GatewayOptions.Domains.Validate(host + prefix) is not null)
+                field.Error($"\"{Shown.Short(host + prefix)}\" is not a host with a plain path prefix: regular "
+                    + "expressions are not supported");
+            else if (Resolve(backend["service"]) is var (workload, port))
+            {
+                var secure = tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
+                var route = new Route(host + prefix, workload, port, field, options)
+                {
+                    StripsPrefix = isStripped,
+                    HasTls = secure.Length > 0,
+                    Certificate = [.. secure.SelectMany(item => item.Secrets)],
+                };
+                if (!_routes.TryAdd(route.Name, route) && _routes[route.Name] is var earlier
+                    && (earlier.Backend, earlier.Port) != (workload, port))
+                    field.Error($"the route {route.Name} is already defined at {earlier.Field.Place}");
+            }
+        }
+    }
+
+    private static bool Covers(string[] hosts, string host) =>
+        hosts.Length == 0 || hosts.Contains(host) || hosts.Contains($"*.{host[(host.IndexOf('.') + 1)..]}");
+
+    private string[] Certificate(Field tls)
+    {
+        if (tls["secretName"].Text is not { } name)
+            return [];
+        if (files.Keys(KeyFiles.Secret, name) is not { } keys)
+            tls["secretName"].Warn("the Secret is not defined, so the gateway obtains a certificate itself");
+        else if (keys.TryGetValue("tls.crt", out var chain) && keys.TryGetValue("tls.key", out var key))
+            return [chain.Name, key.Name];
+        else
+            tls["secretName"].Error($"Secret {name} needs the keys tls.crt and tls.key");
+        return [];
+    }
+
+    private (Workload Workload, uint Port)? Resolve(Field backend)
+    {
+        var (name, portName, number) = (backend["name"], backend["port"]["name"].Text, backend["port"]["number"].Number);
+        var service = Array.Find(services, one => one.Source.Name == name.Text);
+        var port = service?.Ports.FirstOrDefault(one => portName is null ? one.Port == number : one.Name == portName);
+        if (service is null)
+            set.Unresolved(name, $"there is no Service {Shown.Short(name.Text!)}");
+        else if (port is null)
+            backend["port"].Error($"Service {name.Text} has no port {Shown.Short(portName ?? $"{number}")}");
+        else if (service.Backends.Length > 1)
+            name.Error($"a route leads to one workload, but Service {name.Text} selects {service.Backends.Length}");
+        else if (service.Backends is [var workload] && port.Target is { } target)
+            return (workload, target);
+        else
+            set.Unresolved(name, $"this port of Service {name.Text} leads to no workload");
+        return null;
+    }
+
+    private sealed record Route(string Name, Workload Backend, uint Port, Field Field, OptionSet Options)
+    {
+        public bool StripsPrefix { get; init; }
+
+        public bool HasTls { get; init; }
+
+        /// <summary>The secrets with the chain and the key.</summary>
+        public string[] Certificate { get; init; } = [];
+    }
+}
