@@ -44,9 +44,10 @@ public sealed class ArchitectureTests
         ["Diagnostics"] = ["Roles", .. BelowRoles],
         ["NodeMembership"] = ["Recovery", "Diagnostics", "Roles", .. BelowRoles],
         ["Compose"] = ["Api.Contracts", "Model.Words", "Model.Options", "Registries", "Primitives"],
+        ["Manifests"] = ["Api.Contracts", "Compose", "Model.Words", "Model.Options", "Primitives"],
         ["Cli"] =
         [
-            "Api.Contracts", "Compose", "Model.Words", "Model.Options", "Registries", "Scheduling.Affinities", "Scheduling.Expressions", "Primitives",
+            "Api.Contracts", "Compose", "Manifests", "Model.Words", "Model.Options", "Registries", "Scheduling.Affinities", "Scheduling.Expressions", "Primitives",
         ],
     };
 
@@ -108,6 +109,7 @@ public sealed class ArchitectureTests
     [TestCase("Model")]
     [TestCase("Store")]
     [TestCase("Compose")]
+    [TestCase("Manifests")]
     [TestCase("Consensus/Core")]
     public void Pure_rooms_know_no_task_logger_clock_or_stream(string room)
     {

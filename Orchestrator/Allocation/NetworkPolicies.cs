@@ -15,13 +15,18 @@ internal static class NetworkPolicies
         var policy = NetworkPolicyOptions.Read(service.Spec.Labels);
         if (policy is not { RestrictsCallers: true })
             return policy;
+        var names = NetworkPolicyOptions.AllowFrom.Of(service.Spec);
         var listed =
-            from name in NetworkPolicyOptions.AllowFrom.Of(service.Spec)
+            from name in names
             from caller in Resolve(state, service.Spec, name)
             select new AllowedCaller { Service = NetworkOwner(state, caller), Port = name.Port };
 
         // Replicas may always call each other: clustered databases depend on it.
-        return policy with { AllowFrom = [.. listed.Prepend(new AllowedCaller { Service = service.Id }).Distinct()] };
+        return policy with
+        {
+            AllowFrom = [.. listed.Prepend(new AllowedCaller { Service = service.Id }).Distinct()],
+            OpenPorts = [.. names.Where(name => name.IsAnyone).Select(name => name.Port).Distinct()],
+        };
     }
 
     /// <summary>
@@ -30,7 +35,7 @@ internal static class NetworkPolicies
     /// </summary>
     public static ImmutableArray<ServiceRevision> Resolve(StateSnapshot state, ServiceSpec callee, CallerName name)
     {
-        if (name.IsNone)
+        if (name.IsNone || name.IsAnyone)
             return [];
         var space = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
         return name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)

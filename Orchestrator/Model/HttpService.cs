@@ -137,4 +137,7 @@ public sealed record NetworkPolicy
     [Key(2)] public long IngressBandwidth { get; init; }
 
     [Key(3)] public long EgressBandwidth { get; init; }
+
+    /// <summary>Ports that every caller may use. A node that does not know them refuses such calls.</summary>
+    [Key(4)] public ImmutableArray<int> OpenPorts { get; init; } = [];
 }

@@ -108,7 +108,8 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
         if (overlapping.Prepend(sharer).FirstOrDefault(other => other is not null
             && other.Namespace != service.Namespace) is { } foreign)
             return new(RouteConflictKind.OtherNamespace, host, foreign);
-        return sharer is not null && GatewayOptions.Tls.Of(sharer.Spec) != GatewayOptions.Tls.Of(service.Spec)
+        return sharer is not null && host != DomainName.Any
+            && GatewayOptions.Tls.Of(sharer.Spec) != GatewayOptions.Tls.Of(service.Spec)
             ? new(RouteConflictKind.OtherTlsMode, host, sharer)
             : null;
     }

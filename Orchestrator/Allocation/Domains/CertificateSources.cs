@@ -13,6 +13,7 @@ internal static class CertificateSources
     public static CertificateSource Of(StateSnapshot state, ServiceSpec spec, string host) =>
         GatewayOptions.Tls.Of(spec) switch
         {
+            _ when host == DomainName.Any => CertificateSource.None,
             TlsMode.Off => CertificateSource.None,
             TlsMode.Internal => CertificateSource.Internal,
             TlsMode.Acme => CertificateSource.Acme,
@@ -48,9 +49,10 @@ internal static class CertificateSources
         $"a certificate for the wildcard {host} cannot be ordered by HTTP-01: provide one with --domain-certificate "
         + "SECRET, list each host with --domain, or use --domain-tls internal";
 
-    /// <summary>Those of its domains and redirects, each once.</summary>
+    /// <summary>The hosts of its domains and redirects that can have a certificate, each once.</summary>
     public static IEnumerable<string> HostsOf(ServiceSpec spec) =>
         GatewayOptions.Domains.Of(spec) is { IsEmpty: false } domains
-            ? domains.Concat(GatewayOptions.Redirects.Of(spec)).Select(route => route.Host).Distinct()
+            ? domains.Concat(GatewayOptions.Redirects.Of(spec)).Select(route => route.Host)
+                .Where(host => host != DomainName.Any).Distinct()
             : [];
 }

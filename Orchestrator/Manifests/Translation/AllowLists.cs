@@ -6,7 +6,7 @@ namespace Orchestrator.Manifests.Translation;
 /// <summary>Turns NetworkPolicies into allow-lists. A list may allow less than the policy, but never more.</summary>
 internal static class AllowLists
 {
-    private const string Anyone = "*";
+    private const string Anyone = CallerName.Anyone;
     private const int MaxRange = 64;
 
     public static void Apply(ObjectSet set)
@@ -74,8 +74,8 @@ internal static class AllowLists
         var pods = LabelSelector.Of(peer["podSelector"]);
         if (peer["namespaceSelector"].Exists)
         {
-            var labels = (set.Find("Namespace", set.Namespace)?.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
-                .SetItem("kubernetes.io/metadata.name", set.Namespace);
+            var own = set.Find("Namespace", set.Namespace)?.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
+            var labels = own.SetItem("kubernetes.io/metadata.name", set.Namespace);
             if (!LabelSelector.Of(peer["namespaceSelector"]).Matches(labels))
             {
                 peer["namespaceSelector"].Warn("allows nobody: other namespaces have their own networks");

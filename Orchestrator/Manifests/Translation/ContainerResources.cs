@@ -28,12 +28,17 @@ internal static class ContainerResources
             return null;
         return new ResourcesDto
         {
-            Limits = new() { NanoCpus = Raise(cpuLimit, MinCpuLimit), MemoryBytes = Raise(memoryLimit, MinMemoryLimit) },
+            Limits = new()
+            {
+                NanoCpus = Raise(cpuLimit, MinCpuLimit),
+                MemoryBytes = Raise(memoryLimit, MinMemoryLimit),
+            },
             Reservations = new()
             {
                 NanoCpus = Raise(cpu, MinReservedCpu),
                 MemoryBytes = Raise(memory, MinReservedMemory),
-                GenericResources = gpus > 0 ? [new() { DiscreteResourceSpec = new() { Kind = "gpu", Value = gpus } }] : null,
+                GenericResources = gpus == 0 ? null
+                    : [new() { DiscreteResourceSpec = new() { Kind = "gpu", Value = gpus } }],
             },
         };
     }

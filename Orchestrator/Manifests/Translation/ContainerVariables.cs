@@ -24,7 +24,8 @@ internal sealed class ContainerVariables(Workload workload, Field container, Obj
 
         var expands = _variables.Values.Where(one => one.Expands).Select(one => one.Text!)
             .Concat(spec.Command ?? []).Concat(spec.Args ?? [])
-            .Any(text => text.Contains("$(", StringComparison.Ordinal) || text.Contains("$$", StringComparison.Ordinal));
+            .Any(text => text.Contains("$(", StringComparison.Ordinal)
+                || text.Contains("$$", StringComparison.Ordinal));
         options.Set(ContainerOptions.ExpandsVariables, expands ? "true" : null, container);
         var plain = new List<string>();
         foreach (var (name, variable) in _variables)

@@ -40,7 +40,8 @@ internal static class DownwardValues
             container = Array.Find(workload.Containers, one => one["name"].Text == name);
         if (container is null)
             return Refuse(selector["containerName"], "expected the name of a container of the pod");
-        if (selector["resource"].Text!.Split('.') is not [("limits" or "requests") and var bound, ("cpu" or "memory") and var kind])
+        var parts = selector["resource"].Text!.Split('.');
+        if (parts is not [("limits" or "requests") and var bound, ("cpu" or "memory") and var kind])
             return Refuse(selector["resource"], "expected limits.cpu, limits.memory, requests.cpu or requests.memory");
         var (request, limit) = ContainerResources.Amounts(container["resources"], kind);
         var scale = kind == "cpu" ? Quantity.Nano : 1;

@@ -7,7 +7,7 @@ namespace Orchestrator.Manifests.Translation;
 /// <summary>Turns the Ingresses of a namespace into domains of their backends.</summary>
 internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
 {
-    private const string AnyHost = "*";
+    private const string AnyHost = DomainName.Any;
 
     private readonly OrderedDictionary<string, Route> _routes = new(StringComparer.Ordinal);
 
@@ -23,7 +23,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     private static void Configure(Workload workload, Route[] routes)
     {
         var (options, first) = (workload.Options, routes[0]);
-        options.Set(GatewayOptions.Domains, string.Join(',', routes.Select(one => $"{one.Name}={one.Port}")), first.Field);
+        var domains = routes.Select(one => $"{one.Name}={one.Port}");
+        options.Set(GatewayOptions.Domains, string.Join(',', domains), first.Field);
         if (Array.Find(routes, one => !one.Options.Labels.SequenceEqual(first.Options.Labels)) is { } other)
             other.Field.Error($"the annotations differ from those of the route at {first.Field.Place}, but all routes "
                 + $"to {workload.Source.Kind} {workload.Source.Name} share their options");
@@ -122,7 +123,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
 
     private (Workload Workload, uint Port)? Resolve(Field backend)
     {
-        var (name, portName, number) = (backend["name"], backend["port"]["name"].Text, backend["port"]["number"].Number);
+        var name = backend["name"];
+        var (portName, number) = (backend["port"]["name"].Text, backend["port"]["number"].Number);
         var service = Array.Find(services, one => one.Source.Name == name.Text);
         var port = service?.Ports.FirstOrDefault(one => portName is null ? one.Port == number : one.Name == portName);
         if (service is null)

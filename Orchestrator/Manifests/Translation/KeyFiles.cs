@@ -82,7 +82,8 @@ internal sealed class KeyFiles
         var owner = $"{workload.ServiceName}.pod";
         var file = new KeyFile(ConfigMap, ObjectNames.OfFile(owner, key));
         var request = Request(file, workload.Source, Encoding.UTF8.GetBytes(template));
-        _planned[file] = new PlannedFile(file.Name, request with { Templating = new() { Name = "golang" } }, source.Place);
+        request.Templating = new DriverDto { Name = "golang" };
+        _planned[file] = new PlannedFile(file.Name, request, source.Place);
         return file;
     }
 

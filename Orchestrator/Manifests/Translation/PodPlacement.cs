@@ -19,7 +19,8 @@ internal static class PodPlacement
         constraints.AddRange(NodeTerms.Required(affinity["nodeAffinity"][Required]));
         foreach (var preference in ByWeight(affinity["nodeAffinity"]))
             constraints.AddRange(NodeTerms.Preferred(preference["preference"]));
-        foreach (var (field, sign) in ((Field, string)[])[(affinity["podAffinity"], "=="), (affinity["podAntiAffinity"], "!=")])
+        (Field, string)[] rules = [(affinity["podAffinity"], "=="), (affinity["podAntiAffinity"], "!=")];
+        foreach (var (field, sign) in rules)
         {
             foreach (var term in field[Required].Items)
                 AddAffinity(workload, set, term, sign);

@@ -137,7 +137,8 @@ internal sealed class PodVolumes
         {
             if (propagation.Text is not (null or "None"))
                 propagation.Warn("has no effect: only host paths propagate mounts");
-            return mount with { VolumeOptions = mount.VolumeOptions! with { Subpath = subPath is "" ? null : subPath } };
+            mount.VolumeOptions = mount.VolumeOptions! with { Subpath = subPath.Length > 0 ? subPath : null };
+            return mount;
         }
         return mount with
         {

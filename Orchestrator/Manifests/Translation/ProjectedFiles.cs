@@ -81,5 +81,7 @@ internal static class RelativePath
 
     /// <returns>the rest of the path after the directory; null if the path is not in or at the directory</returns>
     public static string? Below(string path, string directory) =>
-        $"{path}/".StartsWith($"{directory}/", StringComparison.Ordinal) ? path[directory.Length..].TrimStart('/') : null;
+        $"{path}/".StartsWith($"{directory}/", StringComparison.Ordinal)
+            ? path[directory.Length..].TrimStart('/')
+            : null;
 }

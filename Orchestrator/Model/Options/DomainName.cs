@@ -6,6 +6,9 @@ namespace Orchestrator.Model.Options;
 /// <summary>Host names of routes.</summary>
 public static class DomainName
 {
+    /// <summary>Stands for every host that no other route names. It has no certificate, so it is plain HTTP.</summary>
+    public const string Any = "*";
+
     private const int MaxLength = 253;
     private const int MaxLabelLength = 63;
 
@@ -21,6 +24,8 @@ public static class DomainName
     /// <returns>the form of <see cref="HttpRoute.Host"/>, or null if the text is not a host name</returns>
     public static string? Parse(string text)
     {
+        if (text == Any)
+            return Any;
         var isWildcard = text.StartsWith("*.", StringComparison.Ordinal);
         var name = (isWildcard ? text[2..] : text).ToLowerInvariant();
         try
@@ -43,7 +48,7 @@ public static class DomainName
 
     /// <summary>A single label, or a name under a suffix that public DNS does not have.</summary>
     public static bool IsPrivate(string host) =>
-        !host.AsSpan(IsWildcard(host) ? 2 : 0).Contains('.') || PrivateSuffixes.Any(suffix => IsUnder(host, suffix));
+        !host.AsSpan().TrimStart("*.").Contains('.') || PrivateSuffixes.Any(suffix => IsUnder(host, suffix));
 
     /// <summary>No public CA issues certificates for it: private, or reserved for documentation.</summary>
     public static bool IsReserved(string host) =>

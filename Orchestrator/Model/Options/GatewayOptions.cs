@@ -130,7 +130,7 @@ public static class GatewayOptions
     public static string NameOf(HttpRoute route) => route.Host + route.Path;
 
     public static string UrlOf(HttpRoute route, TlsMode tls) =>
-        $"{(tls == TlsMode.Off ? "http" : "https")}://{NameOf(route)}";
+        $"{(tls == TlsMode.Off || route.Host == DomainName.Any ? "http" : "https")}://{NameOf(route)}";
 
     /// <summary>The names of the secrets that the domains use.</summary>
     public static IEnumerable<string> SecretsOf(ServiceSpec spec) =>

@@ -87,6 +87,9 @@ public static class GatewayRules
             .FirstOrDefault(name => name.Value > 1).Key is { } repeated)
             return $"header {repeated} is listed twice in {GatewayOptions.Headers.Label}: list it once, with its "
                 + "values separated by commas";
+        if (GatewayOptions.BasicAuth.IsSet(spec) && GatewayOptions.Tls.Of(spec) != TlsMode.Off
+            && domains.Any(route => route.Host == DomainName.Any))
+            return "the domain * is served over plain HTTP, where passwords would be unencrypted: name the hosts";
         if (GatewayOptions.StripPrefix.Of(spec) && domains.All(route => route.Path.Length == 0))
             return "--domain-strip-prefix requires a domain with a path, such as example.com/api";
         return GatewayPortIn(spec.Endpoint?.Ports ?? []) is > 0 and var port

@@ -11,6 +11,11 @@ public sealed record CallerName(string? Namespace, string Service, int Port)
     /// <summary>The only item of a list that allows no other service.</summary>
     public const string None = "none";
 
+    /// <summary>With a port: every task and container on the service's networks may call that port.</summary>
+    public const string Anyone = "*";
+
+    public bool IsAnyone => Service == Anyone;
+
     public bool IsNone => this is { Namespace: null, Service: None };
 
     /// <summary>Without the port.</summary>
@@ -21,6 +26,8 @@ public sealed record CallerName(string? Namespace, string Service, int Port)
     {
         var parts = text.Split(':', 2);
         var port = parts.Length == 2 ? ParsePort(parts[1]) : 0;
+        if (parts[0] == Anyone)
+            return port > 0 ? new CallerName(null, Anyone, port) : null;
         var caller = parts[0].Split('/') switch
         {
             [var service] => new CallerName(null, service, port),
@@ -50,14 +57,14 @@ public static class NetworkPolicyOptions
 
     public static readonly ServiceOption<ImmutableArray<CallerName>> AllowFrom = new(
         "swarmnet.allow-from",
-        ItemList("service", CallerName.Parse, "[NAMESPACE/]SERVICE[:PORT], or none", MaxCallers) with
+        ItemList("service", CallerName.Parse, "[NAMESPACE/]SERVICE[:PORT], *:PORT, or none", MaxCallers) with
         {
             // It has a flag of its own, which keeps the service closed when the last item is removed.
             ItemKey = null,
         })
     {
         Flag = "--allow-from",
-        Help = "Service that may call this one, as [NAMESPACE/]SERVICE[:PORT], or none; all others are refused",
+        Help = "Service that may call this one, as [NAMESPACE/]SERVICE[:PORT], *:PORT or none; all others are refused",
         RequiredFormat = 13,
         RequiredAbility = AgentAbilities.Gateway,
         RequiredNetworkAbility = AgentAbilities.Gateway,

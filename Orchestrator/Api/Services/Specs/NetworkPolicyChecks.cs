@@ -91,7 +91,7 @@ internal static class NetworkPolicyChecks
     }
 
     /// <summary>A message must not reveal which services another namespace has.</summary>
-    private static bool IsLocal(ServiceSpec spec, CallerName name) => !name.IsNone
+    private static bool IsLocal(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
         && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
         && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);
 
