@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Api.Contracts;
 
 /// <summary>The containers that a task has beside its main container.</summary>
@@ -34,6 +36,10 @@ public sealed record PodContainerStatusDto
 
     /// <summary><c>waiting</c>, <c>running</c> or <c>exited</c>.</summary>
     public string State { get; set; } = "";
+
+    /// <summary>Absent until the container is created.</summary>
+    [JsonPropertyName("ContainerID")]
+    public string? ContainerId { get; set; }
 
     public int? ExitCode { get; set; }
 

@@ -66,6 +66,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         ContainerStatus = task.Status.Container is { } container
             ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
             : null,
+        Containers = PodMapper.Statuses(state.SpecOf(task).Template.Pod, task.Status.Containers),
         PortStatus = new() { Ports = Wire.ListOrNull(task.Status.Ports, ServiceSpecMapper.Port) },
     };
 

@@ -25,6 +25,7 @@ internal static class TaskTemplateMapper
             LogDriver = dto.LogDriver is { } driver ? Driver(driver) : null,
             ForceUpdate = dto.ForceUpdate,
             Networks = Networks(dto.Networks),
+            Pod = PodMapper.Read(dto.Pod),
         };
     }
 
@@ -43,6 +44,7 @@ internal static class TaskTemplateMapper
             DriverOpts = Wire.OrNull(network.DriverOptions),
         }),
         Runtime = ContainerRuntime,
+        Pod = PodMapper.Write(template.Pod),
     };
 
     public static DriverConfig Driver(DriverDto dto) =>

@@ -1,0 +1,28 @@
+using Orchestrator.Model.Words;
+
+namespace Orchestrator.Model;
+
+/// <summary>Recognizes the features that <see cref="PodNames"/> encodes in mounts and file references.</summary>
+public static class PodFeatures
+{
+    public static bool IsScratch(this Mount mount) =>
+        mount is { Type: MountType.Volume, Volume.Driver.Name: PodNames.ScratchDriver };
+
+    public static bool IsVariable(this FileReference reference) =>
+        reference.Target.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal);
+
+    /// <summary>Null if the reference is a file.</summary>
+    public static string? VariableName(this FileReference reference) =>
+        reference.IsVariable() ? reference.Target[PodNames.VariableTarget.Length..] : null;
+
+    /// <summary>
+    /// The first feature of the template that needs <see cref="AgentAbilities.Pods"/>, in the plural, or null.
+    /// Allocates nothing.
+    /// </summary>
+    public static string? FirstOf(TaskTemplate template) =>
+        template.Pod is not null ? "init containers and sidecars"
+        : template.Container.Mounts.Any(IsScratch) ? "scratch volumes"
+        : template.Container.Secrets.Any(IsVariable) || template.Container.Configs.Any(IsVariable)
+            ? "secrets and configs as environment variables"
+        : null;
+}
