@@ -89,6 +89,20 @@ internal sealed class UpgradeTests(string release)
         var measured = release == ReleasedVersion.First ? 2 : 4; // the first release reports no statistics
         await Eventually.Get($"statistics of {measured} tasks", () => manager.Api.ReadAsync("/swarmnet/v1/usage"),
             usage => usage["Tasks"]!.AsArray().Count(task => (long?)task!["Use"]?["MemoryBytes"] > 0) == measured);
+
+        var pod = PodService(1);
+        pod["TaskTemplate"]!["Placement"] = new JsonObject { ["Constraints"] = new JsonArray("node.hostname==old1") };
+        await manager.Api.CreateAsync(pod);
+        await Eventually.Get("a pod that waits for an upgrade", () => manager.Api.GetAsync("/tasks"),
+            tasks => tasks.Body.Contains("swarmnet is too old on 1 node", StringComparison.Ordinal));
+    }
+
+    private static JsonObject PodService(int replicas)
+    {
+        var service = ServiceSpecs.Service("pod", replicas, "sleep", "1");
+        service["TaskTemplate"]!["Pod"] = JsonNode.Parse(
+            """{"Containers":[{"Name":"setup","Kind":"init","ContainerSpec":{"Image":"true"}}]}""");
+        return service;
     }
 
     /// <summary>A host that starts slowly on a busy machine is not lost: its tasks stay where they are.</summary>
@@ -194,12 +208,15 @@ internal sealed class UpgradeTests(string release)
             answer => answer.Status == 503 && answer.Message.Contains("older version", StringComparison.Ordinal)
                 && old.All(manager => answer.Message.Contains($"{NameOf(manager)} (", StringComparison.Ordinal)));
         Assert.That(refused.Message, Does.Match("^(networks|services with NoNewPrivileges) are not available yet"));
+        Assert.That((await asked.Api.PostAsync("/services/create", PodService(0))).Message,
+            Does.StartWith("init containers and sidecars are not available yet").And.Contain(NameOf(old[0])));
     }
 
     private async Task HasNewFeatureAsync()
     {
         var clock = System.Diagnostics.Stopwatch.StartNew();
         await Eventually.Get("the new feature", () => UseNewFeatureAsync(_managers[0]), answer => answer.Status == 201);
+        await _managers[0].Api.CreateAsync(PodService(0));
         await TestContext.Out.WriteLineAsync($"the level rose within {clock.Elapsed.TotalSeconds:0.0} s");
         foreach (var manager in _managers)
         {

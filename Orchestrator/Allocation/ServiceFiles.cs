@@ -8,7 +8,7 @@ namespace Orchestrator.Allocation;
 public static class ServiceFiles
 {
     public static IEnumerable<FileReference> NamedBy(ServiceSpec spec) =>
-        spec.Template.Container.Secrets.Concat(spec.Template.Container.Configs);
+        spec.Template.AllSecrets().Concat(spec.Template.AllConfigs());
 
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
         state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
@@ -20,30 +20,24 @@ public static class ServiceFiles
     public static ServiceSpec Without(ServiceSpec spec) => Replaced(spec, _ => []);
 
     private static ServiceSpec Replaced(
-        ServiceSpec spec, Func<ImmutableArray<FileReference>, ImmutableArray<FileReference>> change)
-    {
-        var container = spec.Template.Container;
-        return !container.NamesFiles ? spec : spec with
+        ServiceSpec spec, Func<ImmutableArray<FileReference>, ImmutableArray<FileReference>> change) =>
+        !spec.Template.NamesFiles() ? spec : spec with
         {
-            Template = spec.Template with
+            Template = spec.Template.MapContainers(container => container with
             {
-                Container = container with
-                {
-                    Secrets = change(container.Secrets), Configs = change(container.Configs),
-                },
-            },
+                Secrets = change(container.Secrets), Configs = change(container.Configs),
+            }),
         };
-    }
 
     public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) =>
-        Found(spec.Template.Container.Secrets, state.Secrets)
-            .Concat(Found(spec.Template.Container.Configs, state.Configs)).OfType<TaskFile>();
+        Found(spec.Template.AllSecrets(), state.Secrets)
+            .Concat(Found(spec.Template.AllConfigs(), state.Configs)).OfType<TaskFile>();
 
     /// <summary>Clients name each by its id and its name, and mean nothing else.</summary>
     /// <returns>for the user: which are not there; null when all are</returns>
     public static string? ProblemOf(StateSnapshot state, ServiceSpec spec) =>
-        ProblemOf("secret", spec.Template.Container.Secrets, state.Secrets)
-        ?? ProblemOf("config", spec.Template.Container.Configs, state.Configs);
+        ProblemOf("secret", spec.Template.AllSecrets(), state.Secrets)
+        ?? ProblemOf("config", spec.Template.AllConfigs(), state.Configs);
 
     private static string? ProblemOf<T>(
         string kind, ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile
@@ -51,7 +45,7 @@ public static class ServiceFiles
         string[] missing =
         [
             .. named.Zip(Found(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)
-                .Select(pair => pair.First.Name),
+                .Select(pair => pair.First.Name).Distinct(),
         ];
         return missing.Length == 0
             ? null

@@ -19,16 +19,20 @@ internal static class AssignedVolumes
             if (state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(row => row.Value)
                 .FirstOrDefault(copy => copy.IsActive) is not { } volume)
                 continue;
-            var (container, options) = (assignment.Template.Container, mount.Volume ?? new VolumeOptions());
-            var mounts = container.Mounts.Replace(mount, mount with
+            var options = mount.Volume ?? new VolumeOptions();
+            var active = mount with
             {
                 Source = EngineNames.Plain(volume.EngineName), // the agent adds the prefix
                 Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
-            });
-            var isRequired = volume.IsCreated && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always;
+            };
+            var isRequired = volume.IsCreated && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
+                && !assignment.RequiredVolumes.Contains(VolumeReference.To(volume));
             assignment = assignment with
             {
-                Template = assignment.Template with { Container = container with { Mounts = mounts } },
+                Template = assignment.Template.MapContainers(container => container with
+                {
+                    Mounts = [.. container.Mounts.Select(one => one == mount ? active : one)],
+                }),
                 RequiredVolumes = isRequired
                     ? assignment.RequiredVolumes.Add(VolumeReference.To(volume))
                     : assignment.RequiredVolumes,

@@ -44,8 +44,10 @@ internal static class AssignmentDiff
 {
     /// <param name="isHeld">the task is to run on for now, whatever is wanted of it</param>
     /// <param name="isOlderAgent">it lacks <see cref="AgentAbilities.Teams"/></param>
+    /// <param name="lacksPods">it lacks <see cref="AgentAbilities.Pods"/></param>
     public static AssignmentDelta Between(
-        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false)
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false,
+        bool lacksPods = false)
     {
         var tasks = state.TasksOn(node);
         var held = view.Held;
@@ -66,8 +68,9 @@ internal static class AssignmentDiff
             else if (ToldOf(task, runsOn) is { } desired && (desired != told || redetected.Contains(key)))
             {
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
-                var mustStop = isOlderAgent && desired < TaskState.Shutdown
-                    && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions);
+                var mustStop = desired < TaskState.Shutdown
+                    && ((isOlderAgent && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions))
+                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!))));
                 put.Add(assignment with { Desired = mustStop ? TaskState.Shutdown : desired });
             }
         }
@@ -123,6 +126,15 @@ internal static class AssignmentDiff
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
+    /// <summary>
+    /// A downgraded agent would skip init containers and leave sidecars unsupervised, so a pod ends in any state. Other
+    /// features have taken effect once the container starts.
+    /// </summary>
+    private static bool NeedsPods(ServiceTask task, ServiceSpec spec) => spec.Template.Pod is not null
+        || (task.Status.State is not (TaskState.Starting or TaskState.Running)
+            && (PodFeatures.FirstOf(spec.Template) is not null
+                || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods)));
+
     /// <summary>Ended tasks stay assigned until they are deleted: their containers hold logs.</summary>
     public static bool IsAssigned(ServiceTask task) => task.Status.State >= TaskState.Assigned;
 
@@ -161,9 +173,9 @@ internal static class AssignmentDiff
             ],
             Granted = task.Grant?.Generic ?? [],
             Shared = task.Grant?.Shared ?? [],
-            RegistryAuth = IsPrepared(task)
+            RegistryAuth = IsPrepared(task) || service is not { RegistryAuth.Length: > 0 }
                 ? ""
-                : RegistryCredentials.HeaderFor(spec.Template.Container.Image, service?.RegistryAuth ?? ""),
+                : RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth),
             Pull = service is null ? PullPolicy.Always : ServiceOptions.Pull.Of(service.Spec),
             Networks = AssignedNetworks.Of(task, spec, state),
             NodeNetwork = spec.Template.Networks.FirstOrDefault(joined => NodeNetworks.Has(joined.Network))?.Network

@@ -168,8 +168,10 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
 
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
-        var isOlder = !Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Teams);
-        var delta = AssignmentDiff.Between(_view, state, session.Node, context.Held.Has, isOlder);
+        var abilities = Volatile.Read(ref _description).Abilities;
+        var delta = AssignmentDiff.Between(
+            _view, state, session.Node, context.Held.Has, isOlderAgent: !abilities.HasFlag(AgentAbilities.Teams),
+            lacksPods: !abilities.HasFlag(AgentAbilities.Pods));
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)
             return;

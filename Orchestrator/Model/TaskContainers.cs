@@ -6,9 +6,16 @@ namespace Orchestrator.Model;
 /// <remarks>Only the methods that return an enumerable allocate for a task without a pod.</remarks>
 public static class TaskContainers
 {
+    /// <summary>The limit of init containers and sidecars in one task.</summary>
+    public const int MaxPodContainers = 32;
+
     /// <summary>The init containers and sidecars, in start order.</summary>
     public static ImmutableArray<PodContainer> PodContainers(this TaskTemplate template) =>
         template.Pod?.Containers ?? [];
+
+    /// <summary>The init container or sidecar with this name, or null.</summary>
+    public static PodContainer? PodContainer(this TaskTemplate template, string? name) =>
+        template.PodContainers().FirstOrDefault(member => member.Name == name);
 
     public static IEnumerable<ContainerSpec> AllContainers(this TaskTemplate template) =>
         template.PodContainers().Select(member => member.Container).Prepend(template.Container);

@@ -1,3 +1,4 @@
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Model;
@@ -19,7 +20,12 @@ public static class VolumeDrivers
         && !IsBind(driver));
 
     /// <summary>The volume keeps no data on the node.</summary>
-    public static bool IsRemote(DriverConfig? driver) => !IsLocal(driver) && !IsBind(driver!);
+    public static bool IsRemote(DriverConfig? driver) =>
+        !IsLocal(driver) && !IsBind(driver!) && driver!.Name != PodNames.ScratchDriver;
+
+    public static bool AreSame(DriverConfig? one, DriverConfig? other) =>
+        NameOf(one ?? new()) == NameOf(other ?? new())
+        && (one?.Options ?? StringMap.Empty).SequenceEqual(other?.Options ?? StringMap.Empty);
 
     /// <summary>The host directory of a volume with <c>o=bind</c>; null for other volumes.</summary>
     public static string? BoundPath(DriverConfig? driver) =>

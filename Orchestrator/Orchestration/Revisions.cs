@@ -208,11 +208,8 @@ internal static class Revisions
 
     /// <summary>The newest credentials, which may have replaced expired ones, else those before: each is shown to its
     /// own registry only.</summary>
-    public static string AuthFor(ServiceSpec spec, Service service)
-    {
-        var image = spec.Template.Container.Image;
-        return RegistryCredentials.HeaderFor(image, service.RegistryAuth) is { Length: > 0 } newest
+    public static string AuthFor(ServiceSpec spec, Service service) =>
+        RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth) is { Length: > 0 } newest
             ? newest
-            : RegistryCredentials.HeaderFor(image, service.PreviousRegistryAuth);
-    }
+            : RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.PreviousRegistryAuth);
 }

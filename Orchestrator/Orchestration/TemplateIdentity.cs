@@ -68,12 +68,26 @@ internal static class TemplateIdentity
         {
             Mounts = [.. template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
         },
-        Resources = new ResourceRequirements
-        {
-            Limits = template.Resources?.Limits ?? new ResourceLimits(),
-            Reservations = template.Resources?.Reservations ?? new NodeResources(),
-        },
+        Resources = Normal(template.Resources),
+        Pod = template.Pod is { } pod ? pod with { Containers = [.. pod.Containers.Select(Normal)] } : null,
         Restart = template.Restart! with { Window = template.Restart.Window ?? TimeSpan.Zero },
         LogDriver = template.LogDriver ?? new DriverConfig(),
+    };
+
+    private static PodContainer Normal(PodContainer member) => member with
+    {
+        Container = member.Container with
+        {
+            StopGracePeriod = member.Container.StopGracePeriod ?? Defaults.StopGracePeriod, Dns = null,
+        },
+        Resources = Normal(member.Resources),
+        Options = StringMap.Empty.AddRange(member.Options.Where(pair =>
+            ServiceOptions.Find(pair.Key) is not { ReplacesTasks: true } option || option.IsActive(pair.Value))),
+    };
+
+    private static ResourceRequirements Normal(ResourceRequirements? resources) => new()
+    {
+        Limits = resources?.Limits ?? new ResourceLimits(),
+        Reservations = resources?.Reservations ?? new NodeResources(),
     };
 }

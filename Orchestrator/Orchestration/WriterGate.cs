@@ -6,7 +6,7 @@ using Orchestrator.Store;
 namespace Orchestrator.Orchestration;
 
 /// <summary>
-/// Holds back a single writer (<see cref="WritableMounts.NeedSingleWriter"/>) while a predecessor may run on a
+/// Holds back a single writer (<see cref="WritableMounts"/>) while a predecessor may run on a
 /// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping
 /// source (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all
 /// namespaces, so a predecessor may belong to another one.
@@ -73,7 +73,7 @@ internal sealed class WriterGate
     private IEnumerable<string> SourcesOf(ServiceTask task)
     {
         var spec = _state.SpecOf(task);
-        foreach (var mount in WritableMounts.Of(spec.Template.Container))
+        foreach (var mount in WritableMounts.Of(spec.Template))
         {
             var source = MountSources.Normalize(Expand(mount.Source, task));
             yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;

@@ -70,6 +70,10 @@ public sealed class RegistryCredentials
             ? ""
             : header;
 
+    /// <summary>The header if it is for one of the images. Call <see cref="HeaderFor"/> before each pull.</summary>
+    public static string HeaderForAny(IEnumerable<string> images, string header) =>
+        images.Any(image => HeaderFor(image, header).Length > 0) ? header : "";
+
     /// <summary>The registry as images name it, of an address as people and configurations write it.</summary>
     public static string HostOf(string server)
     {

@@ -12,10 +12,10 @@ internal static class NeededPlugins
     public static ImmutableArray<string> Of(TaskTemplate template)
     {
         var logs = template.LogDriver?.Name is { Length: > 0 } log && log != NoLogs ? $"Log/{log}" : null;
-        if (logs is null && template.Container.Mounts.IsEmpty)
+        if (logs is null && !template.HasMounts())
             return [];
-        var volumes = template.Container.Mounts
-            .Where(mount => mount.Type == MountType.Volume)
+        var volumes = template.AllMounts()
+            .Where(mount => mount.Type == MountType.Volume && !mount.IsScratch())
             .Select(mount => mount.Volume?.Driver?.Name)
             .Where(driver => driver is { Length: > 0 } and not LocalVolumes)
             .Select(driver => $"Volume/{driver}");

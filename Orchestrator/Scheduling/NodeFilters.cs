@@ -199,7 +199,7 @@ internal static class NodeFilters
         !candidate.Node.Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
     private static bool RunsPushedImages(SpecialNodes group, Candidate candidate) =>
-        !PushedReference.IsPushed(group.Request.Spec.Template.Container.Image)
+        !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))
         || candidate.Node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel);
 
     private static bool HasResources(SpecialNodes group, Candidate candidate) =>
@@ -275,14 +275,17 @@ internal static class NodeFilters
 
     private static bool KnowsConditions(SpecialNodes group, Candidate candidate) =>
         Can(AgentAbilities.Conditions, group, candidate)
-        || !TemplateExpander.HasConditions(group.Request.Spec.Template.Container);
+        || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 
     private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
-        !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
+        !Can(AgentAbilities.Pods, group, candidate) && PodFeatures.FirstOf(group.Request.Spec.Template) is { } feature
+            ? feature
+        : !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
-            group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies);
+            group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,
+            group.Request.Spec);
 
     private static bool Can(AgentAbilities ability, SpecialNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;

@@ -17,7 +17,7 @@ internal sealed class SchedulingRequest
     public SchedulingRequest(ServiceId service, ulong revision, ServiceSpec spec, StateSnapshot state)
     {
         (Service, Revision, Spec) = (service, revision, spec);
-        _reserved = spec.Template.Resources?.Reservations ?? Nothing;
+        _reserved = spec.Template.TotalReservations() ?? Nothing;
         Generic = [.. _reserved.Generic.Where(resource => resource.Count != 0)];
         var constraints = ParsedConstraints.Of(spec);
         (Constraints, Wishes) = (constraints.Hard, constraints.Soft);
@@ -32,9 +32,10 @@ internal sealed class SchedulingRequest
         Needs = OptionRules.RequiredAbilities(spec, state.Service(service)?.Spec ?? spec)
             | (spec.Namespace.Length > 0 || Networks.Any(static one => !one.SharedWith.IsEmpty)
                 ? AgentAbilities.Teams : 0)
-            | (spec.Template.Container.NamesFiles ? AgentAbilities.TaskFiles : 0)
-            | (spec.Template.Container.NoNewPrivileges ? AgentAbilities.NoNewPrivileges : 0)
-            | (TemplateExpander.HasConditions(spec.Template.Container) ? AgentAbilities.Conditions : 0);
+            | (PodFeatures.FirstOf(spec.Template) is null ? 0 : AgentAbilities.Pods)
+            | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
+            | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
+            | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
         Restrictions = spec.Restrictions | (state.Service(service)?.Spec.Restrictions ?? HostRestrictions.None);
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
         Needs |= GatewayNeeds.Of(state, state.Service(service)?.Spec ?? spec, Networks);

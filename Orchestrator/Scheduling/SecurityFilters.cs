@@ -26,7 +26,8 @@ internal static class SecurityFilters
     {
         Wakes = WakeEvents.NodeReady,
         Detail = (group, candidate) => RefusalDetails.Version(
-            candidate, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions) ?? "namespaces"),
+            candidate, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions)
+                ?? PodFeatures.FirstOf(group.Request.Spec.Template) ?? "namespaces"),
     };
 
     public static NodeFilter HostAccess { get; } = new(
@@ -42,7 +43,15 @@ internal static class SecurityFilters
         restrictions.HasFlag(HostRestrictions.NoProcessRuntime)
         && node.Description.Runtime == NodeDescription.ProcessRuntime;
 
-    public static AgentAbilities RequiredAbilities(ServiceSpec spec, HostRestrictions restrictions) =>
+    public static AgentAbilities RequiredAbilities(ServiceSpec spec, HostRestrictions restrictions)
+    {
+        var required = OfContainer(spec, restrictions);
+        foreach (var member in spec.Template.PodContainers())
+            required |= OfContainer(spec.ViewOf(member), restrictions);
+        return required;
+    }
+
+    private static AgentAbilities OfContainer(ServiceSpec spec, HostRestrictions restrictions) =>
         SecurityFeatures.FirstOf(spec, restrictions) is null
             ? AgentAbilities.None
             : AgentAbilities.Teams | NodeAllowances.RequiredBy(spec.Labels)

@@ -85,8 +85,7 @@ public static class Claim
         foreach (var attachment in service.Spec.Template.Networks)
             if (!NodeNetworks.Has(attachment.Network))
                 yield return Use(attachment.Network, service.Id);
-        var container = service.Spec.Template.Container;
-        foreach (var file in container.Secrets.AddRange(container.Configs))
+        foreach (var file in service.Spec.Template.AllSecrets().AddRange(service.Spec.Template.AllConfigs()))
             yield return $"{OnFile(file.Id)}{service.Id.Value}";
         foreach (var claim in OfAddresses(service.VirtualAddresses))
             yield return claim;

@@ -57,7 +57,7 @@ public sealed record NodeUsage
     /// <param name="sign">+1 adds the task, -1 takes it away</param>
     public NodeUsage With(ServiceSpec spec, TaskGrant? grant, int sign)
     {
-        var reserved = spec.Template.Resources?.Reservations;
+        var reserved = spec.Template.TotalReservations();
         var next = this with
         {
             Tasks = Tasks + sign,

@@ -24,7 +24,7 @@ internal static class PlacementRecords
             if (task.OnlyNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
                 continue;
             var spec = state.SpecOf(task);
-            if (!spec.Template.Container.Mounts.Any(VolumeMounts.MayHoldUntrackedData))
+            if (!spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData))
                 continue;
             rows ??= new(StringComparer.Ordinal);
             var name = Namespaces.Qualify(spec.Namespace, spec.Name);

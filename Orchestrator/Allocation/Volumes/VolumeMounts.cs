@@ -20,7 +20,7 @@ internal static class VolumeMounts
     public static ImmutableArray<VolumeMount> Of(StateSnapshot state, ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        return spec.Template.Container.Mounts.IsEmpty ? [] : Of(spec, task.ServiceId, task.Slot);
+        return spec.Template.HasMounts() ? Of(spec, task.ServiceId, task.Slot) : [];
     }
 
     public static ImmutableArray<VolumeMount> Of(ServiceSpec spec, ServiceId service, int slot)
@@ -31,7 +31,7 @@ internal static class VolumeMounts
         };
         return
         [
-            .. spec.Template.Container.Mounts.Where(IsNamed)
+            .. spec.Template.AllMounts().Where(IsNamed)
                 .Select(mount => new VolumeMount(Expand(mount.Source, context), mount))
                 .Where(mount => mount.Name.Length > 0 && !mount.Name.Contains('/', StringComparison.Ordinal)
                     && EngineNames.ProblemOf(spec.Namespace, mount.Name) is null)
@@ -41,12 +41,12 @@ internal static class VolumeMounts
 
     /// <summary>The successor of a task gets the same name, on any node.</summary>
     public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
-        && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name");
+        && !mount.IsScratch() && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name");
 
     public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
 
     public static bool MayHoldUntrackedData(Mount mount) =>
-        mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount);
+        mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount) && !mount.IsScratch();
 
     public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot");
 

@@ -46,16 +46,19 @@ internal static class ImageCatalog
     }
 
     /// <summary>Pins a pushed tag that the client left unresolved, which nodes would pull from a registry.</summary>
-    /// <param name="stored">null for a new service; its image stays as it is if the spec repeats it</param>
+    /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
-        var container = spec.Template.Container;
-        if (container.Image == stored?.Template.Container.Image || !Copies(state).Any()
-            || !ImageName.TryParse(container.Image, out var name) || name.Digest.Length > 0
-            || Resolve(state, name) is not { } latest)
+        if (!Copies(state).Any())
             return spec;
-        container = container with { Image = name.PinnedTo(latest.Name.Digest) };
-        return spec with { Template = spec.Template with { Container = container } };
+        return spec with { Template = spec.Template.MapContainers(Pinned) };
+
+        ContainerSpec Pinned(ContainerSpec container) =>
+            stored?.Template.AllImages().Contains(container.Image) != true
+            && ImageName.TryParse(container.Image, out var name) && name.Digest.Length == 0
+            && Resolve(state, name) is { } latest
+                ? container with { Image = name.PinnedTo(latest.Name.Digest) }
+                : container;
     }
 
     /// <summary>Describes a pushed image as a registry would; null if the name was not pushed.</summary>
@@ -87,7 +90,7 @@ internal static class ImageCatalog
     [
         .. state.Revisions.Values.Select(revision => revision.Spec)
             .Concat(state.Services.Values.Select(service => service.Spec))
-            .Select(spec => spec.Template.Container.Image).Distinct(),
+            .SelectMany(spec => spec.Template.AllImages()).Distinct(),
     ];
 
     /// <summary>
@@ -96,7 +99,7 @@ internal static class ImageCatalog
     /// </summary>
     public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
     {
-        var tags = state.Services.Values.Select(service => service.Spec.Template.Container.Image)
+        var tags = state.Services.Values.SelectMany(service => service.Spec.Template.AllImages())
             .Select(image => PushedReference.TryParse(image, out var name) ? PushedReference.TagOf(name) : null)
             .OfType<string>().ToHashSet(StringComparer.Ordinal);
         return tags.Count == 0 ? [] :
@@ -108,12 +111,16 @@ internal static class ImageCatalog
 
     /// <summary>The pushed images that tasks wait for.</summary>
     public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
-        state.Revisions.Values.Where(revision => PushedReference.IsPushed(revision.Spec.Template.Container.Image))
+        state.Revisions.Values.Where(revision =>
+                revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image)))
             .Select(revision => revision.ServiceId).Distinct()
             .SelectMany(service => state.TasksOf(service).Values)
             .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
                 && task.Desired <= TaskState.Complete && task.NodeId is not null)
-            .Select(task => (Node: task.NodeId!.Value, state.SpecOf(task).Template.Container.Image)).Distinct()
+            .SelectMany(
+                task => state.SpecOf(task).Template.AllImages(),
+                (task, image) => (Node: task.NodeId!.Value, Image: image))
+            .Distinct()
             .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
 

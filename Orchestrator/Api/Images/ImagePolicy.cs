@@ -27,9 +27,17 @@ internal static class ImagePolicy
     public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
     {
         foreach (var change in changes)
-            if (change.Value is Service { Spec.Template.Container.Image: var image } service
-                && image != state.Service(service.Id)?.Spec.Template.Container.Image)
-                Require(state, image);
+            if (change.Value is Service service)
+                Admit(state, state.Service(service.Id)?.Spec.Template, service.Spec.Template);
+    }
+
+    private static void Admit(StateSnapshot state, TaskTemplate? old, TaskTemplate next)
+    {
+        if (next.Container.Image != old?.Container.Image)
+            Require(state, next.Container.Image);
+        foreach (var member in next.PodContainers())
+            if (member.Container.Image != old?.PodContainer(member.Name)?.Container.Image)
+                Require(state, member.Container.Image);
     }
 
     /// <exception cref="ApiException">the image comes from another registry</exception>

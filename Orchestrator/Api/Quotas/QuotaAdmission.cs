@@ -46,7 +46,16 @@ internal static class QuotaAdmission
 
             void RequireLimit(Func<ServiceSpec, long> limit, string resource, string flag, string key)
             {
-                if (limit(next.Spec) == 0 && (old is null || limit(old.Spec) > 0 || growth.Tasks > 0))
+                var isNew = old is null || growth.Tasks > 0;
+                foreach (var member in next.Spec.Template.PodContainers())
+                    if (limit(next.Spec.ViewOf(member)) == 0 && (isNew
+                        || old!.Spec.Template.PodContainer(member.Name) is not { } before
+                        || limit(old.Spec.ViewOf(before)) > 0))
+                        throw ApiException.Forbidden(
+                            $"namespace {space} has a {resource} quota, so container {member.Name} of service "
+                            + $"{next.Spec.Name} needs a {resource} limit",
+                            ErrorCodes.QuotaExceeded);
+                if (limit(next.Spec) == 0 && (isNew || limit(old!.Spec) > 0))
                     throw ApiException.Forbidden(
                         $"namespace {space} has a {resource} quota, so service {next.Spec.Name} needs a {resource} "
                         + $"limit: set {flag}, or deploy.resources.limits.{key} in a Compose file",

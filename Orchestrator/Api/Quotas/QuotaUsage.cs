@@ -43,16 +43,17 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
         return new(tasks * specs.Max(Cpu), tasks * specs.Max(Memory), tasks, specs.Max(PortCount));
     }
 
+    /// <summary>Of the main container.</summary>
     public static long CpuLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.NanoCpus ?? 0;
 
     public static long MemoryLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.MemoryBytes ?? 0;
 
     /// <summary>A reservation may exceed the limit, and keeps other tasks off the node.</summary>
-    private static long Cpu(ServiceSpec spec) =>
-        Math.Max(CpuLimit(spec), spec.Template.Resources?.Reservations?.NanoCpus ?? 0);
+    private static long Cpu(ServiceSpec spec) => spec.Template.Peak(
+        resources => Math.Max(resources?.Limits?.NanoCpus ?? 0, resources?.Reservations?.NanoCpus ?? 0));
 
-    private static long Memory(ServiceSpec spec) =>
-        Math.Max(MemoryLimit(spec), spec.Template.Resources?.Reservations?.MemoryBytes ?? 0);
+    private static long Memory(ServiceSpec spec) => spec.Template.Peak(
+        resources => Math.Max(resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0));
 
     private static long PortCount(ServiceSpec spec) => spec.Endpoint?.Ports.Length ?? 0;
 }

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
 
 namespace Orchestrator.Api.Secrets;
@@ -22,7 +23,13 @@ internal static class FileVersionWrites
         PutAsync(manager, kind, name, versions =>
         {
             var before = Find(kind, versions, number);
-            return versions[0] with { Data = before.Data, IsTemplate = before.IsTemplate };
+            var labels = versions[0].Labels;
+            return versions[0] with
+            {
+                Data = before.Data,
+                IsTemplate = before.IsTemplate,
+                Labels = before.Data.IsEmpty ? labels.SetItem(FileLabels.AllowEmpty, "true") : labels,
+            };
         }, ct);
 
     private static TaskFile Find(FileKind kind, TaskFile[] versions, ulong? number)

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Secrets;
@@ -37,7 +38,8 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var file = await ReadAsync(http, FileId.From(manager.Ids.Next()));
+        var file = TaskFileMapper.Read(
+            kind, FileId.From(manager.Ids.Next()), await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto));
         await TaskFileWrites.CreateAsync(manager, kind, file, http.RequestAborted);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, new TaskFileCreateResponseDto { Id = file.Id.Value },
@@ -48,8 +50,11 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
     {
         var manager = context.RequireManager(http);
         var (name, version) = (http.RouteText("id"), http.ObjectVersion(kind.Name));
-        var wanted = await ReadAsync(http, FileId.From(name));
-        await TaskFileWrites.UpdateAsync(manager, kind, wanted, version, http.RequestAborted).ThenEmptyAsync(http);
+        var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
+        var wanted = TaskFileMapper.Read(kind, FileId.From(name), sent);
+        var hasData = !wanted.Data.IsEmpty || (sent.Data is not null && FileLabels.AllowsEmpty(wanted.Labels));
+        await TaskFileWrites.UpdateAsync(manager, kind, wanted, hasData, version, http.RequestAborted)
+            .ThenEmptyAsync(http);
     }
 
     private async Task RemoveAsync(HttpContext http)
@@ -57,7 +62,4 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
         await TaskFileWrites.RemoveAsync(context.RequireManager(http), kind, http.RouteText("id"), http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
-
-    private async Task<TaskFile> ReadAsync(HttpContext http, FileId id) =>
-        TaskFileMapper.Read(kind, id, await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto));
 }

@@ -3,6 +3,7 @@ using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 
@@ -51,12 +52,15 @@ internal static class TaskFileMapper
         if (dto.Name is { Length: > 0 } name && name != present.Name)
             throw ApiException.Bad($"Name: a new version cannot rename {kind.Name} {present.Name} to '{name}'");
         var sent = Read(kind, present.Id, dto);
-        return present with
+        var next = present with
         {
             Data = sent.Data,
             Labels = dto.Labels is null ? present.Labels : sent.Labels,
             IsTemplate = dto.Templating is null ? present.IsTemplate : sent.IsTemplate,
         };
+        return dto.Data is null && FileLabels.AllowsEmpty(next.Labels)
+            ? throw ApiException.Bad("Data: a new version needs data: send an empty string for an empty version")
+            : next;
     }
 
     /// <summary>All versions of a file, the newest first, with who uses which.</summary>

@@ -26,13 +26,14 @@ internal static class TaskFileWrites
     /// Clients that deploy a stack again send each file as it is: when nothing is new, it keeps its version.
     /// </summary>
     /// <param name="wanted">has for an id what the caller named: an id, a name or the beginning of an id</param>
+    /// <param name="hasData">the caller sent data, which must be the stored data</param>
     /// <param name="version">as the caller last saw it</param>
     public static Task UpdateAsync(
-        ManagerContext manager, FileKind kind, TaskFile wanted, ulong version, CancellationToken ct) =>
+        ManagerContext manager, FileKind kind, TaskFile wanted, bool hasData, ulong version, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>
     {
         var file = kind.Find(state, wanted.Id.Value);
-        if (!IsSame(file, wanted))
+        if (!IsSame(file, wanted, hasData))
             throw ApiException.Bad("only updates to Labels are allowed", ErrorCodes.ImmutableField);
         if (file.Meta.Version != version)
             throw ApiException.OutOfSequence();
@@ -65,7 +66,7 @@ internal static class TaskFileWrites
         }, ct);
 
     /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>
-    private static bool IsSame(TaskFile file, TaskFile wanted) => file.Name == wanted.Name
-        && (wanted.Data.IsEmpty || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
+    private static bool IsSame(TaskFile file, TaskFile wanted, bool hasData) => file.Name == wanted.Name
+        && (!hasData || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
         && (!wanted.IsTemplate || file.IsTemplate);
 }

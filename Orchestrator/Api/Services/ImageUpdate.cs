@@ -107,16 +107,28 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         }
     }
 
-    private static ServiceSpec With(ServiceSpec spec, Resolved found) => spec with
+    /// <summary>Other containers with the main container's image follow it, such as a migration.</summary>
+    private static ServiceSpec With(ServiceSpec spec, Resolved found)
     {
-        Template = spec.Template with
-        {
-            Container = spec.Template.Container with { Image = found.Image },
-            Placement = found.Platforms.IsEmpty && spec.Template.Placement is null
-                ? null
-                : (spec.Template.Placement ?? new Placement()) with { Platforms = found.Platforms },
-        },
-    };
+        var before = spec.Template.Container.Image;
+        var template = spec.Template.MapContainers(container =>
+            container.Image == before || container.Image == before.Split('@')[0]
+                ? container with { Image = found.Image }
+                : container);
+        var platforms = template.AllImages().All(image => image == found.Image)
+            ? found.Platforms
+            : Narrowed(template.Placement?.Platforms ?? [], found.Platforms);
+        var placement = platforms.IsEmpty && template.Placement is null
+            ? null
+            : (template.Placement ?? new Placement()) with { Platforms = platforms };
+        return spec with { Template = template with { Placement = placement } };
+    }
+
+    /// <summary>The stored platforms also stand for the images of the other containers.</summary>
+    private static ImmutableArray<Platform> Narrowed(ImmutableArray<Platform> stored, ImmutableArray<Platform> found) =>
+        found.IsEmpty ? stored
+        : stored.Intersect(found).ToImmutableArray() is { IsEmpty: false } common ? common
+        : found;
 
     private sealed record Resolved(string Image)
     {

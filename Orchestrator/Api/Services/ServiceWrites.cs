@@ -63,6 +63,8 @@ internal static class ServiceWrites
     /// <summary>What older managers cannot read or do.</summary>
     private static void RequireLevel(ManagerContext manager, ServiceSpec spec)
     {
+        if (PodFeatures.FirstOf(spec.Template) is { } feature)
+            ClusterLevel.Require(manager, Formats.Pods, feature);
         if (spec.Mode.Kind != ModeKind.Replicated)
             ClusterLevel.Require(manager, Formats.Lifecycle, "global services and jobs");
         OptionSupport.Require(manager, spec);
@@ -99,7 +101,7 @@ internal static class ServiceWrites
     /// <summary>The agent checks the names again after it has expanded their templates.</summary>
     private static void RequireOwnVolumes(Service service)
     {
-        foreach (var mount in service.Spec.Template.Container.Mounts.Where(mount => mount.Type == MountType.Volume))
+        foreach (var mount in service.Spec.Template.AllMounts().Where(mount => mount.Type == MountType.Volume))
             if (!ContainerValidator.HasTemplate(mount.Source)
                 && EngineNames.ProblemOf(service.Namespace, mount.Source) is { } problem)
                 throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");

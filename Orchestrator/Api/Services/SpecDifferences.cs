@@ -21,7 +21,11 @@ internal static class SpecDifferences
 
     public static IReadOnlyList<SpecChangeDto> Between(StateSnapshot state, ServiceSpec before, ServiceSpec after)
     {
-        List<SpecChangeDto> changes = [.. FileDifferences.Between(state, before, after)];
+        List<SpecChangeDto> changes =
+        [
+            .. FileDifferences.Between(state, before, after),
+            .. PodDifferences.Between(state, before.Template, after.Template),
+        ];
         Compare("", TreeOf(before), TreeOf(after), changes);
         return [.. changes.OrderBy(change => change.Field, StringComparer.Ordinal)];
     }
@@ -29,9 +33,10 @@ internal static class SpecDifferences
     private static JsonNode? TreeOf(ServiceSpec spec)
     {
         var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.Without(spec)));
+        dto.TaskTemplate!.Pod = null;
         var tree = JsonSerializer.SerializeToNode(dto, WireJson.Default.ServiceSpecDto)!;
         // Kilobytes of base64 would hide the other changes.
-        if (dto.TaskTemplate?.ContainerSpec?.Privileges?.Seccomp?.Profile is { } profile)
+        if (dto.TaskTemplate.ContainerSpec?.Privileges?.Seccomp?.Profile is { } profile)
             tree["TaskTemplate"]!["ContainerSpec"]!["Privileges"]!["Seccomp"]!["Profile"] =
                 $"sha256:{Convert.ToHexStringLower(SHA256.HashData(profile))}";
         return tree;

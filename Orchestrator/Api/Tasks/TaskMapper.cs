@@ -92,7 +92,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     {
         if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }
             || !WritableMounts.NeedSingleWriter(
-                state.SpecOf(task).Template.Container, state.Service(task.ServiceId)?.Spec.Update?.Order))
+                state.SpecOf(task).Template, state.Service(task.ServiceId)?.Spec.Update?.Order))
             return null;
         if (!_writers.TryGetValue(task.ServiceId, out var writers))
             _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);

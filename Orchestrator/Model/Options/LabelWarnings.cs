@@ -28,7 +28,12 @@ public static class LabelWarnings
             .Where(label => ServiceOptions.Find(label) is not { AllowedOnContainer: true }
                 && spec.Labels.GetValueOrDefault(label) != container[label])
             .Select(label => Warning("container", label, ServiceLabels));
-        return ofService.Concat(ofContainer).Take(MaxWarnings)
+        var ofPod = spec.Template.PodContainers().SelectMany(member => Candidates(member.Container.Labels)
+            .Where(label => member.Options.GetValueOrDefault(label) != member.Container.Labels[label])
+            .Select(label => $"container {member.Name}: " + (PerContainerOptions.Contains(label)
+                ? $"container label {label} has no effect: set it as an option of the container"
+                : Warning("container", label, ServiceLabels))));
+        return ofService.Concat(ofContainer).Concat(ofPod).Take(MaxWarnings)
             .Select(warning => spec.Name.Length == 0 ? warning : $"{spec.Name}: {warning}");
     }
 

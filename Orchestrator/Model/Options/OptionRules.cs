@@ -46,14 +46,18 @@ public static class OptionRules
             required |= option.ReplacesTasks ? option.RequiredAbility : AgentAbilities.None;
         foreach (var option in Active(current))
             required |= option.ReplacesTasks ? AgentAbilities.None : option.RequiredAbility;
+        foreach (var member in revision.Template.PodContainers())
+            foreach (var option in Active(revision.ViewOf(member)))
+                required |= member.Options.ContainsKey(option.Label) ? option.RequiredAbility : AgentAbilities.None;
         return required;
     }
 
-    /// <summary>The label of the first option that requires one of the abilities, or null.</summary>
-    public static string? LabelRequiring(AgentAbilities abilities)
+    /// <summary>The label of an option that requires one of the abilities, preferably one in the spec, or null.
+    /// </summary>
+    public static string? LabelRequiring(AgentAbilities abilities, ServiceSpec spec)
     {
         if (abilities != AgentAbilities.None)
-            foreach (var option in ServiceOptions.All)
+            foreach (var option in Active(spec).Concat(ServiceOptions.All))
                 if ((option.RequiredAbility & abilities) != 0)
                     return option.Label;
         return null;

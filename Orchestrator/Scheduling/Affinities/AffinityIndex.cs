@@ -116,7 +116,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             return false;
         var key = (task.ServiceId, task.Revision);
         if (!_imageNames.TryGetValue(key, out var names))
-            _imageNames.Add(key, names = ImageName.NamesOf(state.SpecOf(task).Template.Container.Image));
+            _imageNames.Add(key, names = [.. state.SpecOf(task).Template.AllImages().SelectMany(
+                image => ImageName.NamesOf(image))]);
         return affinity.Names(names.AsSpan());
     }
 

@@ -41,10 +41,11 @@ internal static class MoveObstacle
             : null;
     }
 
-    private static bool HasLocalData(TaskTemplate template) => template.Container.Mounts.Any(mount => mount.Type switch
+    private static bool HasLocalData(TaskTemplate template) => template.AllMounts().Any(mount => mount.Type switch
     {
         MountType.Bind => true,
-        MountType.Volume => mount.Source.Length > 0 && !VolumeDrivers.IsRemote(mount.Volume?.Driver),
+        MountType.Volume =>
+            mount.Source.Length > 0 && !mount.IsScratch() && !VolumeDrivers.IsRemote(mount.Volume?.Driver),
         MountType.Tmpfs => false,
     });
 

@@ -24,7 +24,7 @@ internal static class AuthorRestrictions
         if (old is null)
             return lacked;
         var kept = old.Restrictions;
-        if (kept.HasFlag(HostRestrictions.NoHostVolumes) && !Canonical.Same(MountsOf(old), MountsOf(next)))
+        if (kept.HasFlag(HostRestrictions.NoHostVolumes) && ReplacesMounts(old.Template, next.Template))
             kept &= ~HostRestrictions.NoHostVolumes;
         if (lacked == HostRestrictions.None)
             return kept | next.Restrictions;
@@ -32,6 +32,14 @@ internal static class AuthorRestrictions
         return kept | next.Restrictions | (onlyScales ? 0 : lacked);
     }
 
-    private static ContainerSpec MountsOf(ServiceSpec spec) =>
-        new() { Image = "", Mounts = spec.Template.Container.Mounts };
+    /// <summary>
+    /// A change to one container does not approve the volumes of another, which a Docker client does not even show.
+    /// </summary>
+    private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
+        !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container =>
+            container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())
+            && old.AnyContainer(before => Same(before.Mounts, container.Mounts)));
+
+    private static bool Same(ImmutableArray<Mount> one, ImmutableArray<Mount> other) => Canonical.Same(
+        new ContainerSpec { Image = "", Mounts = one }, new ContainerSpec { Image = "", Mounts = other });
 }

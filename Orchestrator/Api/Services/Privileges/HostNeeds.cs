@@ -49,10 +49,9 @@ internal static class HostNeeds
     /// <param name="apiPort">of this manager's TLS listener, if it has one</param>
     public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
     [
-        .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostNeed>(),
-        .. OfProcess(spec.Template.Container),
-        .. OfProfiles(spec.Template.Container.Profiles),
-        .. OfOptions(spec),
+        .. OfContainer(spec),
+        .. spec.Template.PodContainers().SelectMany(member => OfContainer(spec.ViewOf(member))
+            .Select(need => need with { Setting = $"{need.Setting} in container {member.Name}" })),
         .. spec.Template.Networks.Select(attachment => OfAttachment(attachment, state)).OfType<HostNeed>(),
         .. OfLogs(spec.Template.LogDriver),
         .. OfReservations(spec.Template.Resources?.Reservations, state),
@@ -65,8 +64,17 @@ internal static class HostNeeds
         ? null
         : new(Namespace, $"the node-local network {network.Name} (driver {network.Driver})");
 
+    private static IEnumerable<HostNeed> OfContainer(ServiceSpec spec) =>
+    [
+        .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostNeed>(),
+        .. OfProcess(spec.Template.Container),
+        .. OfProfiles(spec.Template.Container.Profiles),
+        .. OfOptions(spec),
+    ];
+
     private static HostNeed? OfMount(Mount mount) => mount switch
     {
+        _ when mount.IsScratch() => null,
         { Type: MountType.Bind, Source: "/var/run/docker.sock" or "/run/docker.sock" } =>
             new("docker-socket", $"the Docker socket at {mount.Target}"),
         { Type: MountType.Bind } => new(Mount, $"a bind mount of {mount.Source}"),

@@ -30,9 +30,9 @@ internal static class ServiceReach
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var tracked = VolumeMounts.Of(state, task);
-        foreach (var mount in spec.Template.Container.Mounts)
+        foreach (var mount in spec.Template.AllMounts())
         {
-            if (mount is not { Type: MountType.Volume, Source.Length: > 0 })
+            if (mount is not { Type: MountType.Volume, Source.Length: > 0 } || mount.IsScratch())
                 continue;
             var name = tracked.FirstOrDefault(one => one.Mount.Source == mount.Source)?.Name;
             if (name is null || node.Volumes?.Covers(name) != true)

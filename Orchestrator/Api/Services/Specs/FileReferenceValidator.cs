@@ -11,6 +11,27 @@ internal static class FileReferenceValidator
     {
         Check("secret", spec.Secrets);
         Check("config", spec.Configs);
+        if (spec.NamesFiles)
+            Variables(spec);
+    }
+
+    private static void Variables(ContainerSpec spec)
+    {
+        var sources = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var entry in spec.Env)
+            sources[entry.Split('=', 2)[0]] = "ContainerSpec.Env";
+        foreach (var (kind, references) in new[] { ("secret", spec.Secrets), ("config", spec.Configs) })
+            foreach (var one in references)
+            {
+                if (one.VariableName() is not { } name)
+                    continue;
+                if (name.Length == 0 || name.Any(c => c is <= ' ' or > '~' or '='))
+                    throw ApiException.Bad($"{kind} {one.Name}: '{name}' is not a valid variable name: use printable "
+                        + "ASCII characters other than space and =");
+                if (!sources.TryAdd(name, $"{kind} {one.Name}"))
+                    throw ApiException.Bad(
+                        $"variable {name} is set by both {sources[name]} and {kind} {one.Name}: remove one of them");
+            }
     }
 
     /// <param name="kind">for the message</param>
@@ -28,6 +49,8 @@ internal static class FileReferenceValidator
             if (!IsNumber(one.User) || !IsNumber(one.Group))
                 throw ApiException.Bad($"{kind} {one.Name}: File.UID and File.GID must be numbers, not "
                     + $"'{one.User}' and '{one.Group}'");
+            if (one.IsVariable())
+                continue;
             if (!targets.TryAdd(one.Target, one.Name))
                 throw ApiException.Bad($"{kind} references '{targets[one.Target]}' and '{one.Name}' have a conflicting "
                     + $"target: '{one.Target}'");

@@ -5,9 +5,8 @@ using Orchestrator.Model;
 namespace Orchestrator.Api.Services.Specs;
 
 /// <summary>
-/// What Docker's clients do not know of a spec: the address and the range of a port of the nodes, and whether a service
-/// stays with a version of a secret or config. They send back the whole spec without that when they change anything of
-/// it, and a port for one address would be open at all of them.
+/// Restores the parts of a spec that Docker's clients do not know, and therefore omit from every update: the pod, the
+/// address and range of a host port, and the pinning of a secret or config.
 /// </summary>
 internal static class KeptDetails
 {
@@ -19,6 +18,22 @@ internal static class KeptDetails
         KeepPins(container?.Secrets, known.Secrets);
         KeepPins(container?.Configs, known.Configs);
         KeepPrivileges(container?.Privileges, known);
+        KeepPod(sent.TaskTemplate, stored.Template);
+    }
+
+    /// <summary>A client removes the pod by sending an empty one.</summary>
+    private static void KeepPod(TaskSpecDto? sent, TaskTemplate stored)
+    {
+        if (sent is null)
+            return;
+        foreach (var member in (sent.Pod?.Containers ?? []).OfType<PodContainerDto>())
+            if (stored.PodContainer(member.Name)?.Container is { } known)
+            {
+                KeepPins(member.ContainerSpec?.Secrets, known.Secrets);
+                KeepPins(member.ContainerSpec?.Configs, known.Configs);
+            }
+
+        sent.Pod ??= PodMapper.Write(stored.Pod);
     }
 
     /// <summary>Clients before API 1.44 send only CredentialSpec and SELinuxContext, even if they are null.</summary>

@@ -52,6 +52,8 @@ internal static class MountValidator
             throw Wrong(mount, "a volume takes VolumeOptions only");
         if (mount.Source.StartsWith('/'))
             throw Wrong(mount, $"'{mount.Source}' is not a valid volume name; for a host path use type bind");
+        if (mount.IsScratch() && ScratchValidator.ProblemOf(mount) is { } problem)
+            throw Wrong(mount, problem);
         Texts.Labels("ContainerSpec.Mounts.VolumeOptions.Labels", mount.Volume?.Labels ?? StringMap.Empty);
     }
 

@@ -75,7 +75,7 @@ internal static class PodMapper
         Ready = status.IsReady,
     };
 
-    private static string Word(PodContainerKind kind) => kind switch
+    public static string Word(PodContainerKind kind) => kind switch
     {
         PodContainerKind.Init => PodContainerDto.Init,
         PodContainerKind.Sidecar => PodContainerDto.Sidecar,

@@ -33,6 +33,8 @@ internal static class SpecValidator
         Affinities(spec, kept);
         if (OptionRules.Validate(spec) is { } problem)
             throw ApiException.Bad(problem);
+        PodValidator.Check(spec, before);
+        ScratchValidator.RequireSameOptions(spec.Template);
         DependencyValidator.Check(spec);
         AttachmentValidator.Check(spec.Template.Networks);
         if (!JobSchedule.TryParse(spec, out _, out var schedule) && schedule.Length > 0)

@@ -29,7 +29,7 @@ internal static class SpecWarnings
         if (CanaryOptions.HasAnalysis(spec) && CanaryOptions.Analysis.Of(spec) < HttpOptions.Timeout.Of(spec))
             warnings.Add($"{CanaryOptions.Analysis.Flag} is shorter than {HttpOptions.Timeout.Flag}, so a canary may "
                 + "be promoted before its hanging requests fail: lengthen the analysis, or shorten the timeout");
-        warnings.AddRange(spec.Template.Container.Mounts
+        warnings.AddRange(spec.Template.AllMounts()
             .Where(mount => !mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
             .Select(mount => $"mount {mount.Target}: the engine will reject this mount, because the target is not an "
                 + "absolute path"));
@@ -37,6 +37,7 @@ internal static class SpecWarnings
             .Where(key => NodeAttribute.FindPrefixed(key.Trim()) is null)
             .Select(key => $"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
                 + $"label of the node, write node.labels.{key}"));
+        warnings.AddRange(ScratchValidator.Warnings(spec.Template));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;
