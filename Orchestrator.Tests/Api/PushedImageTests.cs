@@ -182,6 +182,24 @@ public sealed class PushedImageTests
     }
 
     [Test]
+    public void The_pushed_image_of_a_sidecar_is_pinned_copied_and_kept()
+    {
+        AddNode("a", Copy(First, 10));
+        AddNode("b");
+        var sidecar = new PodContainer { Name = "log", Kind = PodContainerKind.Sidecar, Container = new() { Image = "app:1" } };
+        foreach (var node in _plane.State.Nodes.Keys)
+            _plane.ChangeNode(node, old => old with { Description = old.Description with { Abilities = AgentAbilities.Pods } });
+        _plane.Propose(new Transaction { Format = Formats.Pods });
+        _plane.AddService("web", 2, spec => ImageCatalog.Pin(_plane.State, spec with
+        {
+            Template = new() { Container = new() { Image = "web:1" }, Pod = new() { Containers = [sidecar] } },
+        }, stored: null));
+        _plane.Settle();
+        Assert.That(ImageCatalog.Missing(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), First) }));
+        Assert.That(ImageCatalog.AwaitingDeployment(_plane.State), Is.EqualTo(new[] { First }));
+    }
+
+    [Test]
     public async Task Pushing_is_refused_while_a_manager_is_older([Values("plan", "push")] string route)
     {
         await using var host = await ApiHost.StartAsync();

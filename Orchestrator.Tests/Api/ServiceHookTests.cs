@@ -241,6 +241,17 @@ public sealed class ServiceHookTests
         Assert.That((await CallAsync(path)).Status, Is.EqualTo(409));
     }
 
+    [Test]
+    public async Task Containers_with_the_main_image_follow_it()
+    {
+        registry.Push("app", "2", "linux/amd64");
+        var spec = PrivilegeRig.Spec("web", task: PodJson.Pod(PodJson.Init("migrate").Replace("side:1", "app:1"), PodJson.Sidecar("log")));
+        await host.CreateAsync(spec.Replace("app:1", $"{registry.Host}/app:1"));
+        var image = (string)(await CallAsync((await CreateAsync()).Path + "?tag=2")).Json["Image"]!;
+        Assert.That(image, Does.Contain("/app:2@sha256:"));
+        Assert.That(host.State.ServiceNamed("web")!.Spec.Template.AllImages(), Is.EqualTo(new[] { image, image, "side:1" }));
+    }
+
     private async Task<Service> ServiceAsync()
     {
         registry.Push("app", "1", "linux/amd64");

@@ -91,6 +91,15 @@ public sealed class SpecRoundTripTests
                 Generic = [new() { Kind = "SSD", Count = 3 }, new() { Kind = "GPU", Unit = "a" }],
             },
         };
+        var container = spec.Template.Container with
+        {
+            Mounts = [.. spec.Template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
+            Profiles = new SecurityProfiles
+            {
+                Seccomp = SeccompMode.Custom, SeccompProfile = """{"defaultAction":"SCMP_ACT_ALLOW"}""", AppArmor = (AppArmorMode)(seed % 2),
+                SeLinux = new SeLinuxLabel { User = "u", Role = "r", Type = "t", Level = "s0" },
+            },
+        };
         return spec with
         {
             Mode = new ServiceMode { Replicas = (ulong)seed },
@@ -100,14 +109,10 @@ public sealed class SpecRoundTripTests
             Template = spec.Template with
             {
                 Resources = resources,
-                Container = spec.Template.Container with
+                Container = container,
+                Pod = new PodSpec
                 {
-                    Mounts = [.. spec.Template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
-                    Profiles = new SecurityProfiles
-                    {
-                        Seccomp = SeccompMode.Custom, SeccompProfile = """{"defaultAction":"SCMP_ACT_ALLOW"}""", AppArmor = (AppArmorMode)(seed % 2),
-                        SeLinux = new SeLinuxLabel { User = "u", Role = "r", Type = "t", Level = "s0" },
-                    },
+                    Containers = [.. spec.Template.PodContainers().Select(member => member with { Container = container, Resources = resources })],
                 },
             },
         };
@@ -127,9 +132,14 @@ public sealed class SpecRoundTripTests
                 Prune(child, random);
     }
 
-    /// <summary>A mount has no meaning without its type.</summary>
+    /// <summary>A mount needs its type, and a container of a pod its name, kind and spec.</summary>
     private static void PruneItem(JsonObject item, Random random)
     {
+        if (item["ContainerSpec"] is { } container)
+        {
+            Prune(container, random);
+            return;
+        }
         var type = item["Target"] is not null ? (string?)item["Type"] : null;
         Prune(item, random);
         if (type is not null)

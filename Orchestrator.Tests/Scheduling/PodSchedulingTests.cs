@@ -110,11 +110,10 @@ public sealed class PodSchedulingTests
         var id = Add(Mounting(mount));
         Assert.That(_plane.State.Volumes.IsEmpty, Is.EqualTo(isScratch));
         Assert.That(VolumeMounts.MayHoldUntrackedData(mount), Is.False);
-        _plane.Scale(id, 0);
+        _plane.Apply(Change.Delete(_plane.State.Service(id)!));
+        var next = _plane.AddService("next", 1, spec => WithPod(spec, Mounting(mount)));
         _plane.Settle();
-        _plane.Scale(id, 1);
-        _plane.Settle();
-        Assert.That(_plane.Wanted(id).Single().Desired, Is.EqualTo(isScratch ? TaskState.Running : TaskState.Ready));
+        Assert.That(_plane.Wanted(next).Single().Desired, Is.EqualTo(isScratch ? TaskState.Running : TaskState.Ready));
     }
 
     [Test]

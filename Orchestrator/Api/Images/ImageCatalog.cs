@@ -51,7 +51,8 @@ internal static class ImageCatalog
     {
         if (!Copies(state).Any())
             return spec;
-        return spec with { Template = spec.Template.MapContainers(Pinned) };
+        var pinned = spec.Template.MapContainers(Pinned);
+        return pinned.AllImages().SequenceEqual(spec.Template.AllImages()) ? spec : spec with { Template = pinned };
 
         ContainerSpec Pinned(ContainerSpec container) =>
             stored?.Template.AllImages().Contains(container.Image) != true

@@ -65,6 +65,8 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
     private async Task<string> PullAsync(RuntimeTask task, bool mustBeNew, CancellationToken ct)
     {
         var asked = time.GetTimestamp();
+        // The containers of a pod share one header, but may come from different registries.
+        task = task with { RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth) };
         // Who has no credentials does not get what others get with theirs.
         using var turn = await _pulls.EnterAsync($"{task.Container.Image} {task.RegistryAuth}", ct);
         var isThere = await HasAsync(task.Container.Image, ct);
