@@ -23,14 +23,9 @@ internal static class TaskAliases
         var template = spec.Template.Container.Hostname;
         if (!template.Contains('{'))
             return template;
-        var assignment = new Assignment
-        {
-            TaskId = task.Id, ServiceId = task.ServiceId, ServiceName = spec.Name, ServiceLabels = spec.Labels,
-            Slot = task.Slot, NodeId = node.Id, Desired = task.Desired, Template = spec.Template,
-        };
         try
         {
-            return TemplateExpander.Expand(template, TemplateContext.Of(assignment, node.Description));
+            return TemplateExpander.Expand(template, TemplateContext.Of(task, spec, node));
         }
         catch (TemplateException)
         {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Syntax;
+using Orchestrator.Model;
 using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Specs;
@@ -19,8 +20,8 @@ internal static class OptionFlags
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
     {
-        RemoveReplacedProbe(run, ServiceOptions.Readiness, spec);
-        RemoveReplacedProbe(run, ServiceOptions.Liveness, spec);
+        foreach (var probe in ProbeOptions.Kinds)
+            RemoveReplacedProbe(run, probe, spec);
         foreach (var option in Declared)
             spec.Labels = Apply(run, option, spec.Labels);
     }
@@ -57,6 +58,7 @@ internal static class OptionFlags
         "update" or "rollback" => FlagSection.Update,
         "restart" => FlagSection.Restart,
         "apparmor" or "pid" or "privileged" or "service" => FlagSection.Container,
+        "fs" or "run" or "expand" or "container" or "share" or "pre" => FlagSection.Container,
         "network" or "publish" or "balance" or "dns" or "allow" or "bandwidth" => FlagSection.Networking,
         "domain" or "http" => FlagSection.Http,
         "volume" or "volumes" => FlagSection.Storage,
@@ -79,7 +81,9 @@ internal static class OptionFlags
             return;
         if (given.Length > 1)
             throw CliException.Usage($"{given[0]} and {given[1]} are mutually exclusive");
-        var removed = run.Text(given[0]) is "" ? probe.All : [.. probe.Targets];
+        var removed = run.Text(given[0]) is "" ? probe.All
+            : given[0] == probe.Targets[(int)ProbeWay.Http].Flag ? [.. probe.Targets]
+            : [.. probe.Targets, .. probe.HttpSettings];
         spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
     }
 }

@@ -1,12 +1,13 @@
-using System.Globalization;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Model.Options;
 
-/// <summary>The options of a readiness or liveness probe: one of three targets, and the timing.</summary>
+/// <summary>The options of a readiness, liveness or startup probe: one target, and the timing.</summary>
 public sealed class ProbeOptions
 {
     private const int MaxRetries = 1000;
+    private const int FirstFormat = 8;
+    private const int PodsFormat = 14;
 
     private static readonly TimeSpan MinPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -14,52 +15,83 @@ public sealed class ProbeOptions
     private readonly ServiceOption<TimeSpan> _timeout;
     private readonly ServiceOption<TimeSpan> _startPeriod;
     private readonly ServiceOption<int> _retries;
+    private readonly ServiceOption<TimeSpan> _initialDelay;
+    private readonly ServiceOption<ImmutableArray<string>> _headers;
+    private readonly ServiceOption<bool> _followsRedirects;
+    private readonly ServiceOption<int>? _successes;
 
     /// <param name="name">in labels and flags</param>
     /// <param name="kind">in help</param>
-    internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
+    /// <param name="format">the lowest log format of all its settings</param>
+    internal ProbeOptions(
+        string name, string kind, string onFailure, string startPeriod, int format = FirstFormat,
+        bool countsSuccesses = false)
     {
         Prefix = $"{LabelNames.Prefix}{name}.";
         Targets =
         [
-            Declare("cmd", Target("command", CommandOf, "a shell command"), null,
+            Declare("cmd", ProbeSyntax.Command, null, format,
                 $"Shell command of the {kind} probe; a task that fails the probe is {onFailure}"),
-            Declare("http", Target("address", text => AddressOf(text.Trim()),
-                    "a port and path of the task, such as :8080/healthz or https://localhost:8443/healthz"), null,
+            Declare("http", ProbeSyntax.Http, null, format,
                 $"Port and path of an HTTP {kind} probe, such as :8080/healthz"),
-            Declare("tcp", Target("port", text => PortOf(text.Trim().TrimStart(':')), "a port such as 5432"), null,
-                $"Port of a TCP {kind} probe"),
+            Declare("tcp", ProbeSyntax.Tcp, null, format, $"Port of a TCP {kind} probe"),
+            Declare("exec", ProbeSyntax.Exec, null, PodsFormat,
+                $"Program and arguments of the {kind} probe as a JSON array; runs without a shell"),
+            Declare("grpc", ProbeSyntax.Grpc, null, PodsFormat,
+                $"Port and optional service of a gRPC {kind} probe, such as 9090 or 9090/orders"),
         ];
         var period = OptionTypes.Duration();
-        _interval = Declare("interval", period, "10s", $"Interval between {kind} probes");
-        _timeout = Declare("timeout", period, "5s", $"Timeout of each {kind} probe");
-        _startPeriod = Declare("start-period", period, startPeriod,
+        _interval = Declare("interval", period, "10s", format, $"Interval between {kind} probes");
+        _timeout = Declare("timeout", period, "5s", format, $"Timeout of each {kind} probe");
+        _startPeriod = Declare("start-period", period, startPeriod, format,
             $"Time after a task starts during which {kind} probe failures are not counted");
-        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), "3",
+        _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), "3", format,
             $"Consecutive {kind} probe failures before the task is {onFailure}");
-        All = [.. Targets, _interval, _timeout, _startPeriod, _retries];
+        _initialDelay = Declare("initial-delay", period, "0s", PodsFormat,
+            $"Time after a task starts before its first {kind} probe");
+        _headers = Declare("http-headers", ProbeSyntax.Headers, null, PodsFormat,
+            $"Request header of an HTTP {kind} probe as 'Name: value', or a JSON array of headers");
+        _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", PodsFormat,
+            $"Follow redirects to the same host in an HTTP {kind} probe");
+        All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
+        if (countsSuccesses)
+        {
+            _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", PodsFormat,
+                $"Consecutive {kind} probe successes before the task is ready");
+            All = All.Add(_successes);
+        }
 
-        ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, string help) =>
+        ServiceOption<T> Declare<T>(string setting, OptionType<T> type, string? defaultText, int since, string help) =>
             new(Prefix + setting, type, defaultText)
             {
                 Flag = $"--{name}-{setting}",
                 Help = help,
                 ReplacesTasks = true,
-                RequiredFormat = 8,
-                RequiredAbility = AgentAbilities.ProbesAndFencing,
+                RequiredFormat = since,
+                RequiredAbility = since == FirstFormat ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods,
                 Conflict = Conflict,
             };
     }
+
+    public static ImmutableArray<ProbeOptions> Kinds =>
+        [ServiceOptions.Readiness, ServiceOptions.Liveness, ServiceOptions.Startup];
 
     public string Prefix { get; }
 
     /// <summary>Mutually exclusive, in the order of <see cref="ProbeWay"/>.</summary>
     public ImmutableArray<ServiceOption<string?>> Targets { get; }
 
+    /// <summary>The settings that only an HTTP probe may have.</summary>
+    public ImmutableArray<ServiceOption> HttpSettings => [_headers, _followsRedirects];
+
     public ImmutableArray<ServiceOption> All { get; }
 
-    public static bool IsProbeLabel(string label) =>
-        ServiceOptions.Readiness.Owns(label) || ServiceOptions.Liveness.Owns(label);
+    public static bool IsProbeLabel(string label) => ServiceOptions.Readiness.Owns(label)
+        || ServiceOptions.Liveness.Owns(label) || ServiceOptions.Startup.Owns(label);
+
+    /// <summary>A container with these options is not ready until a probe has succeeded.</summary>
+    public static bool DelaysReadiness(IReadOnlyDictionary<string, string> labels) =>
+        ServiceOptions.Readiness.Read(labels) is not null || ServiceOptions.Startup.Read(labels) is not null;
 
     public bool Owns(string label) => label.StartsWith(Prefix, StringComparison.Ordinal);
 
@@ -74,7 +106,13 @@ public sealed class ProbeOptions
                     Timeout = _timeout.Read(labels),
                     StartPeriod = _startPeriod.Read(labels),
                     Retries = _retries.Read(labels),
-                });
+                })
+                {
+                    Headers = _headers.Read(labels),
+                    FollowsRedirects = _followsRedirects.Read(labels),
+                    InitialDelay = _initialDelay.Read(labels),
+                    Successes = _successes?.Read(labels) ?? 1,
+                };
         return null;
     }
 
@@ -88,39 +126,15 @@ public sealed class ProbeOptions
         foreach (var period in new[] { _interval, _timeout })
             if (period.Read(spec.Labels) < MinPeriod)
                 return $"label {period.Label}: must be at least {MinPeriod.TotalMilliseconds}ms";
+        var http = Targets[(int)ProbeWay.Http];
         return Targets.Where(target => target.IsSet(spec)).ToArray() switch
         {
             [] => $"labels {Prefix}*: the probe has no target: set one of "
                 + string.Join(", ", Targets.Select(target => target.Label)),
             [var first, var second, ..] => $"labels {first.Label} and {second.Label} are mutually exclusive",
+            _ when !http.IsSet(spec) && HttpSettings.FirstOrDefault(option => option.IsSet(spec)) is { } setting =>
+                $"label {setting.Label}: requires {http.Label}",
             _ => null,
         };
-    }
-
-    private static OptionType<string?> Target(string name, Func<string, string?> parse, string expected) =>
-        new(name, text => parse(text) is { } target ? new(target) : new(null, expected));
-
-    private static string? CommandOf(string text) =>
-        text.Trim().Length > 0 && !text.Contains('\0', StringComparison.Ordinal) ? text : null;
-
-    private static string? PortOf(string text) =>
-        ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
-            ? text
-            : null;
-
-    /// <summary>Accepts <c>8080/x</c>, <c>:8080/x</c>, <c>/x</c>, <c>localhost:8080/x</c> or a full URL.</summary>
-    private static string? AddressOf(string text)
-    {
-        var end = text.IndexOfAny(['/', '?']);
-        var beginsWithPort = PortOf(end < 0 ? text : text[..end]) is not null;
-        var whole = text.Contains("://", StringComparison.Ordinal) ? text
-            : beginsWithPort ? $"http://localhost:{text}"
-            : text.Length > 0 && text[0] is ':' or '/' ? $"http://localhost{text}"
-            : $"http://{text}";
-        return Uri.TryCreate(whole, UriKind.Absolute, out var address)
-            && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
-            && (address.IsLoopback || address.Host == "0.0.0.0") && address.Port > 0 && address.UserInfo.Length == 0
-            ? $"{address.Scheme}://localhost:{address.Port}{address.PathAndQuery}"
-            : null;
     }
 }

@@ -297,11 +297,14 @@ public static class ServiceOptions
 
     // Probes
 
-    public static readonly ProbeOptions Readiness =
-        AddProbe(new("ready", "readiness", onFailure: "removed from load balancing", startPeriod: "10s"));
+    public static readonly ProbeOptions Readiness = AddProbe(new(
+        "ready", "readiness", onFailure: "removed from load balancing", startPeriod: "10s", countsSuccesses: true));
 
     public static readonly ProbeOptions Liveness =
         AddProbe(new("live", "liveness", onFailure: "replaced", startPeriod: "0s"));
+
+    public static readonly ProbeOptions Startup =
+        AddProbe(new("startup", "startup", onFailure: "replaced", startPeriod: "0s", format: 14));
 
     // Options that are declared with their feature.
     static ServiceOptions()
@@ -320,6 +323,7 @@ public static class ServiceOptions
         ByLabel.TryGetValue(label, out var option) ? option
         : Readiness.Owns(label) ? Readiness.Targets[0]
         : Liveness.Owns(label) ? Liveness.Targets[0]
+        : Startup.Owns(label) ? Startup.Targets[0]
         : null;
 
     private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>

@@ -17,17 +17,25 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
         {
             [".Service.ID"] = task => task.ServiceId.Value,
             [".Service.Name"] = task => task.ServiceName,
+            [".Service.Namespace"] = task => Namespaces.FromStored(task.Namespace),
             [Labels] = task => task.ServiceLabels,
             [".Node.ID"] = task => task.NodeId.Value,
             [".Node.Hostname"] = task => task.Hostname,
+            [".Node.IP"] = task => task.NodeAddress,
             [".Node.Platform.OS"] = task => task.Platform.Os,
             [".Node.Platform.Architecture"] = task => task.Platform.Architecture,
             [".Task.ID"] = task => task.TaskId.Value,
             [".Task.Name"] = task => task.TaskName,
             [".Task.Slot"] = task => task.SlotText,
+            [".Task.Ordinal"] = task => task.OrdinalText,
+            [".Task.IP"] = task => task.TaskAddress.Length > 0 ? task.TaskAddress : task.NodeAddress,
         }.ToFrozenDictionary(StringComparer.Ordinal);
 
     public object Root => context;
+
+    /// <summary>Agents without <see cref="AgentAbilities.Pods"/> do not know this field.</summary>
+    public static bool IsPodField(TemplateNode node) =>
+        node is FieldNode { Path: ["Task", "Ordinal" or "IP"] or ["Node", "IP"] or ["Service", "Namespace"] };
 
     /// <param name="isFile">the template is a secret or config, which has more functions</param>
     /// <exception cref="TemplateException">the field or function is unknown, or the arguments do not fit</exception>

@@ -82,6 +82,37 @@ public static class TemplateExpander
         return found;
     }
 
+    /// <summary>It uses a field that requires <see cref="AgentAbilities.Pods"/> and their log format.</summary>
+    public static bool HasPodFields(ContainerSpec spec)
+    {
+        if (!ContainerTemplates.MayHaveAny(spec))
+            return false;
+        var found = false;
+        ContainerTemplates.Map(spec, text =>
+        {
+            found = found || HasPodFields(text);
+            return text;
+        });
+        return found;
+    }
+
+    /// <inheritdoc cref="HasPodFields(ContainerSpec)"/>
+    public static bool HasPodFields(string text)
+    {
+        if (!ContainerTemplates.HasAction(text))
+            return false;
+        var found = false;
+        try
+        {
+            TemplateParser.Parse(text, isPortable: true, node => found |= TaskTemplateData.IsPodField(node));
+            return found;
+        }
+        catch (TemplateException)
+        {
+            return false; // every node rejects the task
+        }
+    }
+
     private static bool HasConditions(string text)
     {
         try
