@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Agents;
 
@@ -23,8 +24,15 @@ internal static class PrivilegeGate
             && NodeAllowances.Format(NodeAllowances.RequiredBy(labels) & ~Allowed(agent)) is { Length: > 0 } denied)
             throw new RuntimeException(RuntimeFailure.Rejected,
                 $"this node does not allow {denied}: start its daemon with {NodeAllowances.Flag} {denied}");
+        var isNonRoot = ContainerOptions.RunAsNonRoot.Read(labels);
+        // On Docker only the runtime knows the image's user.
+        if (isNonRoot && RunsProcesses(agent) && new HostAccounts().Find(task.Template.Container.User, []).User == 0)
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"{ContainerOptions.RunAsNonRoot.Label}: the process would run as root: choose a user with --user");
         return new TaskPrivileges
         {
+            FsGroup = ContainerOptions.FsGroup.Read(labels),
+            RunAsNonRoot = isNonRoot,
             Privileged = ServiceOptions.Privileged.Read(labels),
             HostPid = ServiceOptions.HostPid.Read(labels),
             Devices = ServiceOptions.Devices.Read(labels),

@@ -105,7 +105,7 @@ internal sealed class TaskFileStore(string root)
     }
 
     /// <summary>Has the task's files ready; does nothing when they are.</summary>
-    /// <param name="container">with expanded templates</param>
+    /// <param name="container">the result of <see cref="ContainerSetup.Apply"/></param>
     /// <returns>null: it names neither secrets nor configs</returns>
     /// <exception cref="RuntimeException">
     /// NotYet: a manager has to send them first; Rejected: they cannot be made here
@@ -119,20 +119,39 @@ internal sealed class TaskFileStore(string root)
         var folder = new TaskFolder(FolderOf(task.TaskId), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.Probed();
-        var sent = Volatile.Read(ref _sent);
-        var secrets = Contents("secret", container.Secrets, sent);
-        var configs = Contents("config", container.Configs, sent);
-        var texts = new TemplateTexts
-        {
-            Variable = name => ValueOf(container.Env, name),
-            Secret = name => TextOf(secrets, name),
-            Config = name => TextOf(configs, name),
-        };
-        Write(folder, [
-            .. secrets.Concat(configs).Select(file =>
-                (file.Reference, Fill(file.Reference, file.Content, task with { Texts = texts }))),
-        ]);
+        var (secrets, configs) = (Contents("secret", container.Secrets), Contents("config", container.Configs));
+        var context = task with { Texts = TextsOf(container, secrets, configs) };
+        Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Fill(file, context)))]);
         return folder.Probed();
+    }
+
+    /// <summary>The configs, then the secrets, that the container takes as variables.</summary>
+    /// <exception cref="RuntimeException">NotYet: a manager has to send them first; Rejected: bad template</exception>
+    public ImmutableArray<VariableSource> VariablesOf(ContainerSpec container, TemplateContext task)
+    {
+        var (secrets, configs) = (Contents("secret", container.Secrets), Contents("config", container.Configs));
+        var context = task with { Texts = TextsOf(container, secrets, configs) };
+        return [.. Variables("config", configs), .. Variables("secret", secrets)];
+
+        // A template can include a secret.
+        IEnumerable<VariableSource> Variables(string kind, ImmutableArray<SentFile> files) =>
+            files.Where(file => file.Reference.IsVariable()).Select(file => new VariableSource(
+                file.Reference.VariableName()!, $"{kind} {file.Reference.Name}", Fill(file, context),
+                IsSecret: kind == "secret" || file.Content.IsTemplate));
+    }
+
+    /// <summary>Replaces the container's secret variables in a line of its output.</summary>
+    public string Hide(ContainerSpec container, string output)
+    {
+        var sent = Volatile.Read(ref _sent);
+        return container.Secrets.Where(PodFeatures.IsVariable).Select(one => sent.GetValueOrDefault(one.Id))
+            .OfType<TaskFileContent>()
+            .SelectMany(secret => Encoding.UTF8.GetString(secret.Data.Span)
+                .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+            .Distinct().Where(line => output.Contains(line, StringComparison.Ordinal))
+            .OrderByDescending(line => line.Length)
+            .Aggregate(output, (text, line) => text.Replace(line, "\0", StringComparison.Ordinal))
+            .Replace("\0", HiddenValues.Placeholder, StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -142,7 +161,8 @@ internal sealed class TaskFileStore(string root)
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were made</exception>
     public void Require(TaskId task, ContainerSpec container)
     {
-        if (container.NamesFiles && !Directory.Exists(FolderOf(task)))
+        if (!(container.Secrets.All(PodFeatures.IsVariable) && container.Configs.All(PodFeatures.IsVariable))
+            && !Directory.Exists(FolderOf(task)))
             throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
@@ -207,15 +227,23 @@ internal sealed class TaskFileStore(string root)
 
     private string[] FoldersOf(TaskId task) => [FolderOf(task), AccountFolderOf(task)];
 
-    private static ImmutableArray<(FileReference Reference, TaskFileContent Content)> Contents(
-        string kind, ImmutableArray<FileReference> named, ImmutableDictionary<FileId, TaskFileContent> sent) =>
+    private ImmutableArray<SentFile> Contents(string kind, ImmutableArray<FileReference> named) =>
     [
-        .. named.Select(one => (one, sent.GetValueOrDefault(one.Id) ?? throw new RuntimeException(
-            RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {one.Name}"))),
+        .. named.Select(one => new SentFile(one, Volatile.Read(ref _sent).GetValueOrDefault(one.Id)
+            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {one.Name}"))),
     ];
 
-    private static ReadOnlyMemory<byte> Fill(FileReference reference, TaskFileContent content, TemplateContext task)
+    private static TemplateTexts TextsOf(
+        ContainerSpec container, ImmutableArray<SentFile> secrets, ImmutableArray<SentFile> configs) => new()
     {
+        Variable = name => ValueOf(container.Env, name),
+        Secret = name => TextOf(secrets, name),
+        Config = name => TextOf(configs, name),
+    };
+
+    private static ReadOnlyMemory<byte> Fill(SentFile file, TemplateContext task)
+    {
+        var (reference, content) = file;
         if (!content.IsTemplate)
             return content.Data;
         try
@@ -246,11 +274,12 @@ internal sealed class TaskFileStore(string root)
     private static string? ValueOf(ImmutableArray<string> env, string name) => env
         .LastOrDefault(entry => entry.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..];
 
-    private static string? TextOf(
-        ImmutableArray<(FileReference Reference, TaskFileContent Content)> files, string name) =>
+    private static string? TextOf(ImmutableArray<SentFile> files, string name) =>
         files.Where(file => file.Reference.Target == name)
             .Select(file => Encoding.UTF8.GetString(file.Content.Data.Span)).FirstOrDefault();
 
     private static RuntimeException Refused(string message, Exception? inner = null) =>
         new(RuntimeFailure.Rejected, message, inner);
+
+    private sealed record SentFile(FileReference Reference, TaskFileContent Content);
 }

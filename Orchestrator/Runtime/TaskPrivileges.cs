@@ -16,6 +16,11 @@ public sealed record TaskPrivileges
 
     public Model.HostRestrictions Restrictions { get; init; }
 
+    /// <summary>The runtime gives writable volumes to this group. It is already among the container's groups.</summary>
+    public int? FsGroup { get; init; }
+
+    public bool RunAsNonRoot { get; init; }
+
     /// <summary>Null without a service account.</summary>
     public ServiceAccountFolder? ServiceAccount { get; init; }
 }

@@ -5,6 +5,9 @@ namespace Orchestrator.Model.Options;
 /// <summary>The <see cref="ServiceOptions"/> for the user and the environment of a container.</summary>
 public static class ContainerOptions
 {
+    /// <summary>A label of a volume, not of a service: with <c>true</c>, a new volume gets mode 0777.</summary>
+    public const string WorldWritableLabel = "swarmnet.world-writable";
+
     public static readonly ServiceOption<int?> FsGroup = new("swarmnet.fs-group", Optional(Count()))
     {
         Flag = "--fs-group",
@@ -23,6 +26,9 @@ public static class ContainerOptions
         ReplacesTasks = true,
         RequiredFormat = 14,
         RequiredAbility = AgentAbilities.Pods,
+        Conflict = spec => ContainerUser.IsRoot(spec.Template.Container.User)
+            ? "label swarmnet.run-as-non-root: the container's user is root: choose another user"
+            : null,
     };
 
     public static readonly ServiceOption<bool> ExpandsVariables = new("swarmnet.expand-variables", Switch, "false")
@@ -36,4 +42,7 @@ public static class ContainerOptions
     };
 
     public static ImmutableArray<ServiceOption> All { get; } = [FsGroup, RunAsNonRoot, ExpandsVariables];
+
+    public static bool IsWorldWritable(Mount mount) =>
+        mount.Volume?.Labels.GetValueOrDefault(WorldWritableLabel) == "true";
 }

@@ -14,12 +14,15 @@ internal sealed record HostAccount(uint User, uint Group)
 internal sealed class HostAccounts(string directory = "/etc")
 {
     /// <summary>
-    /// Takes <c>user</c> and <c>user:group</c>, each a name or a number, and names of further groups.
+    /// Takes <c>user</c> and <c>user:group</c>, each a name or a number, and names of further groups. Without a user
+    /// it is the daemon's.
     /// </summary>
     /// <exception cref="RuntimeException">Rejected: there is no such user or group</exception>
     internal HostAccount Find(string user, IEnumerable<string> groups)
     {
         var parts = user.Split(':', 2);
+        if (parts[0].Length == 0)
+            parts[0] = $"{Native.EffectiveUser()}";
         var entry = Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Matches(fields, parts[0]));
         var id = entry is not null ? Number(entry[2]) : Number(parts[0]);
         if (id is null)
