@@ -1,9 +1,8 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Networking;
-using Orchestrator.Networking.Linux;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 
@@ -26,6 +25,13 @@ internal readonly record struct ProbeAnswer(bool? IsYes, string Why)
 /// <summary>Puts one question to a running task, from within its own network.</summary>
 internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
 {
+    /// <summary>Expands the variables in the command line of an exec probe.</summary>
+    public Func<ImmutableArray<string>, CancellationToken, Task<ImmutableArray<string>>> Expand { get; init; } =
+        static (words, _) => Task.FromResult(words);
+
+    /// <summary>Removes secrets from a command's output.</summary>
+    public Func<string, string> Hide { get; init; } = static output => output;
+
     /// <param name="address">where the task listens for others</param>
     public async Task<ProbeAnswer> AskAsync(
         TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
@@ -33,9 +39,13 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         var limit = LongWait.Capped(probe.Times.Timeout);
         try
         {
-            return probe.Way == ProbeWay.Command
-                ? await RunAsync(container, probe.Target, limit, ct)
-                : await ConnectAsync(probe, container.Pid, address, limit, ct);
+            return await (probe.Way switch
+            {
+                ProbeWay.Command => RunAsync(container, ["/bin/sh", "-c", probe.Target], limit, ct),
+                ProbeWay.Exec =>
+                    RunAsync(container, await Expand(ProbeSyntax.ArgumentsOf(probe.Target), ct), limit, ct),
+                _ => ConnectAsync(probe, new ProbeDialer(container.Pid, address), limit, ct),
+            });
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
@@ -44,10 +54,10 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
     }
 
     private async Task<ProbeAnswer> RunAsync(
-        ContainerObservation container, string command, TimeSpan limit, CancellationToken ct)
+        ContainerObservation container, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
-        var end = await runtime.ExecuteAsync(container.ContainerId, ["/bin/sh", "-c", command], limit, ct);
-        var words = end.LastWords.Length > 0 ? $": {end.LastWords}" : "";
+        var end = await runtime.ExecuteAsync(container.ContainerId, command, limit, ct);
+        var words = end.LastWords.Length > 0 ? $": {Hide(end.LastWords)}" : "";
         return end.ExitCode switch
         {
             0 => ProbeAnswer.Yes,
@@ -57,19 +67,26 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
     }
 
     private async Task<ProbeAnswer> ConnectAsync(
-        TaskProbe probe, int pid, IPAddress address, TimeSpan limit, CancellationToken ct)
+        TaskProbe probe, ProbeDialer dialer, TimeSpan limit, CancellationToken ct)
     {
         using var patience = new CancellationTokenSource(limit, clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
-        var what = probe.Way == ProbeWay.Http ? $"GET {probe.Target}" : $"port {probe.Target}";
+        var what = probe.Way switch
+        {
+            ProbeWay.Http => $"GET {probe.Target}",
+            ProbeWay.Grpc => $"gRPC {probe.Target}",
+            _ => $"port {probe.Target}",
+        };
         try
         {
+            string? failure = null;
             if (probe.Way == ProbeWay.Http)
-                return await GetAsync(new Uri(probe.Target), pid, address, either.Token) is { } refusal
-                    ? ProbeAnswer.No($"{what}: {refusal}")
-                    : ProbeAnswer.Yes;
-            using var socket = await ConnectAsync(pid, address, int.Parse(probe.Target), either.Token);
-            return ProbeAnswer.Yes;
+                failure = await HttpProbe.GetAsync(probe, dialer, either.Token);
+            else if (probe.Way == ProbeWay.Grpc)
+                failure = await GrpcProbe.CheckAsync(probe.Target, dialer, either.Token);
+            else
+                (await dialer.ConnectAsync(OptionTypes.ParsePort(probe.Target), either.Token)).Dispose();
+            return failure is null ? ProbeAnswer.Yes : ProbeAnswer.No($"{what}: {failure}");
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -87,48 +104,4 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
 
     private static string Words(TimeSpan limit) =>
         DurationSyntax.Format(limit.Ticks * TimeSpan.NanosecondsPerTick);
-
-    /// <returns>null for a yes</returns>
-    [SuppressMessage("Security", "CA5359", Justification = "it asks a task of this very host, nobody is in between")]
-    private static async Task<string?> GetAsync(Uri target, int pid, IPAddress address, CancellationToken ct)
-    {
-        using var handler = new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            UseProxy = false,
-            UseCookies = false,
-            ConnectCallback = async (context, token) => new NetworkStream(
-                await ConnectAsync(pid, address, context.DnsEndPoint.Port, token), ownsSocket: true),
-        };
-        handler.SslOptions.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
-        using var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
-        using var request = new HttpRequestMessage(HttpMethod.Get, target);
-        request.Headers.ConnectionClose = true;
-        request.Headers.UserAgent.ParseAdd("swarmnet-probe");
-        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
-        var code = (int)response.StatusCode;
-        return code is >= 200 and < 400 ? null : $"{code} {response.ReasonPhrase}".TrimEnd();
-    }
-
-    private static async Task<Socket> ConnectAsync(int pid, IPAddress address, int port, CancellationToken ct)
-    {
-        var socket = NamespaceThread.OpenSocket(SpaceOf(pid), SocketType.Stream);
-        try
-        {
-            await socket.ConnectAsync(new IPEndPoint(address, port), ct);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
-
-    /// <returns>empty: the task shares ours, which even a daemon that is not root may use</returns>
-    private static string SpaceOf(int pid)
-    {
-        var space = $"/proc/{pid}/ns/net";
-        return new FileInfo(space).LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget ? "" : space;
-    }
 }

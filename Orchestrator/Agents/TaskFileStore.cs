@@ -144,6 +144,8 @@ internal sealed class TaskFileStore(string root)
     public string Hide(ContainerSpec container, string output)
     {
         var sent = Volatile.Read(ref _sent);
+        // NUL stands for a hidden value meanwhile, so that a short secret cannot match within the placeholder.
+        output = output.Replace('\0', ' ');
         return container.Secrets.Where(PodFeatures.IsVariable).Select(one => sent.GetValueOrDefault(one.Id))
             .OfType<TaskFileContent>()
             .SelectMany(secret => Encoding.UTF8.GetString(secret.Data.Span)

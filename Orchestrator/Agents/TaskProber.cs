@@ -23,10 +23,10 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     /// </summary>
     private static readonly TimeSpan ReasonPause = TimeSpan.FromSeconds(30);
 
-    private readonly ProbeCall _call = new(agent.Runtime, agent.Clock);
     private CancellationTokenSource _stop = new();
     private Task _asking = Task.CompletedTask;
     private int _pid;
+    private bool _hasFollowed;
 
     /// <summary>Begins, goes on or ends as the container does.</summary>
     public async Task FollowAsync(TaskAndContainer view)
@@ -46,11 +46,13 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         _pid = running.Pid;
         _stop.Dispose();
         _stop = new CancellationTokenSource();
-        var (labels, ct) = (view.Task.Assignment.ServiceLabels, _stop.Token);
-        _asking = Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
-            .Select(kind => kind.Read(labels) is { } probe
-                ? Task.Run(() => AskAsync(kind, probe, running, AddressOf(view.Task), ct), ct)
-                : Task.CompletedTask));
+        // After a restart of the daemon, a container that has been ready does not face its startup probe again.
+        var hasStarted = !_hasFollowed
+            && view.Task is ({ IsReady: true } or { Status.State: TaskState.Running, Unready.Length: > 0 });
+        _hasFollowed = true;
+        var ct = _stop.Token;
+        if (view.Task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel))
+            _asking = Task.Run(() => ProbeAsync(view.Task, running, hasStarted, ct), ct);
     }
 
     public async ValueTask DisposeAsync()
@@ -66,16 +68,70 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         _pid = 0;
     }
 
-    private async Task AskAsync(
-        ProbeOptions kind, TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
+    private async Task ProbeAsync(
+        TaskRecord task, ContainerObservation container, bool hasStarted, CancellationToken ct)
     {
-        var course = new HealthCourse(probe.Times, container.StartedAt ?? agent.Now);
+        var call = new ProbeCall(agent.Runtime, agent.Clock)
+        {
+            Expand = (words, token) => ProbedCommand.ExpandAsync(agent, task.Assignment, words, token),
+            Hide = output => agent.Files.Hide(task.Assignment.Template.Container, output),
+        };
+        var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
+        var subject = new Subject(
+            container.StartedAt ?? agent.Now, probe => call.AskAsync(probe, container, address, ct));
+        if (!hasStarted && ServiceOptions.Startup.Read(labels) is { } startup)
+        {
+            if (!await AwaitStartupAsync(startup, subject, ct))
+                return;
+            if (ServiceOptions.Readiness.Read(labels) is null)
+                found(new ProbeFinding(ServiceOptions.Readiness, ""));
+        }
+        await Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
+            .Select(kind => kind.Read(labels) is { } probe ? AskAsync(kind, probe, subject, ct) : Task.CompletedTask));
+    }
+
+    /// <summary>It probes often, but counts only one failure per interval.</summary>
+    /// <returns>false if the probe has failed</returns>
+    private async Task<bool> AwaitStartupAsync(TaskProbe probe, Subject subject, CancellationToken ct)
+    {
+        await AwaitInitialDelayAsync(probe, subject, ct);
+        var (course, countedAt, unasked) = (new HealthCourse(probe.Times, subject.StartedAt), agent.Now, 0);
+        while (true)
+        {
+            var answer = await subject.Ask(probe);
+            if (answer.IsYes == true)
+                return true;
+            if (answer.IsYes is null && ++unasked == probe.Times.Retries)
+                found(new ProbeFinding(ServiceOptions.Readiness, $"the startup probe could not be run: {answer.Why}"));
+            if (answer.IsYes == false && agent.Now - countedAt >= probe.Times.Interval)
+                (course, countedAt) = (course.After(false, agent.Now), agent.Now);
+            if (course.Health == ContainerHealth.Unhealthy)
+            {
+                found(new ProbeFinding(ServiceOptions.Liveness, $"the startup probe did not succeed: {answer.Why}"));
+                return false;
+            }
+            var due = probe.Times.Interval - (agent.Now - countedAt);
+            var pause = QuickPauseOf(probe, course, agent.Now);
+            await LongWait.DelayAsync(due > TimeSpan.Zero ? Shorter(due, pause) : pause, agent.Clock, ct);
+        }
+    }
+
+    private Task AwaitInitialDelayAsync(TaskProbe probe, Subject subject, CancellationToken ct) =>
+        Shorter(probe.InitialDelay - (agent.Now - subject.StartedAt), probe.InitialDelay) is var rest
+        && rest > TimeSpan.Zero
+            ? LongWait.DelayAsync(rest, agent.Clock, ct)
+            : Task.CompletedTask;
+
+    private async Task AskAsync(ProbeOptions kind, TaskProbe probe, Subject subject, CancellationToken ct)
+    {
+        await AwaitInitialDelayAsync(probe, subject, ct);
+        var course = new HealthCourse(probe.Times, subject.StartedAt) { RequiredSuccesses = probe.Successes };
         var (said, saidAt, reasonPause, unasked) = ("", agent.Now, ReasonPause, 0);
         for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
         {
             if (!isFirst)
                 await LongWait.DelayAsync(PauseOf(kind, probe, course, agent.Now), agent.Clock, ct);
-            var answer = await _call.AskAsync(probe, container, address, ct);
+            var answer = await subject.Ask(probe);
             if (answer.IsYes is not { } isYes)
             {
                 // It may wait for ever, and somebody has to know; what was ready, or is alive, stays so.
@@ -99,9 +155,12 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     private static TimeSpan PauseOf(ProbeOptions kind, TaskProbe probe, HealthCourse course, DateTimeOffset now)
     {
         var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
-        if (!isAwaited)
-            return probe.Times.Interval;
-        var least = probe.Way == ProbeWay.Command ? CommandPause : QuickPause;
+        return isAwaited && course.Successes == 0 ? QuickPauseOf(probe, course, now) : probe.Times.Interval;
+    }
+
+    private static TimeSpan QuickPauseOf(TaskProbe probe, HealthCourse course, DateTimeOffset now)
+    {
+        var least = probe.Way is ProbeWay.Command or ProbeWay.Exec ? CommandPause : QuickPause;
         var pause = (now - course.StartedAt) / 10;
         return pause < least ? Shorter(least, probe.Times.Interval) : Shorter(pause, probe.Times.Interval);
     }
@@ -112,4 +171,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         task.Assignment.Networks.FirstOrDefault(joined => joined.Address.Length > 0) is { } joined
             ? IPAddress.Parse(joined.Address)
             : IPAddress.Loopback;
+
+    /// <summary>One run of a container.</summary>
+    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeAnswer>> Ask);
 }

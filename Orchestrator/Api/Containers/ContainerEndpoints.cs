@@ -43,8 +43,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Post, "/rename", Verb.Update, "container", RenameAsync);
         Map("DELETE", "", Verb.Delete, "container", ChangeAsync);
 
-        routes.MapGet("/exec/{id}/json", async http => await (await ExecAsync(http)).ForwardAsync(http))
-            .Requires(Verb.Read, "container-process");
+        routes.MapGet("/exec/{id}/json", InspectExecAsync).Requires(Verb.Read, "container-process");
         routes.MapPost("/exec/{id}/start", async http => await (await ExecAsync(http)).HijackAsync(http))
             .Requires(Verb.Create, "container-process");
         routes.MapPost("/exec/{id}/resize", async http => await (await ExecAsync(http)).ForwardAsync(http))
@@ -71,6 +70,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
     {
         var (view, engine, _) = container;
         var found = await engine.GetAsync(target, http.RequestAborted, http.Version());
+        SecretRedaction.OfInspected(found);
         await NetworkIds.ToClientAsync(view, engine, [found], http.RequestAborted);
         if (view.IsCluster)
         {
@@ -105,9 +105,24 @@ internal sealed class ContainerEndpoints(ApiContext context)
         return container.Engine.ForwardAsync(http, target);
     }
 
+    private async Task InspectExecAsync(HttpContext http)
+    {
+        var engine = await ExecAsync(http);
+        var exec = await engine.GetAsync(http.Target(), http.RequestAborted, http.Version());
+        if (exec.Field("ProcessConfig").Field("arguments") is JsonArray { Count: > 0 })
+            SecretRedaction.OfExec(exec, await FindInspectedAsync(http, engine, exec.Text("ContainerID")));
+        await JsonTree.RespondAsync(http, exec);
+    }
+
+    private static Task<JsonNode?> FindInspectedAsync(HttpContext http, NodeEngine engine, string id) =>
+        engine.FindAsync($"/containers/{Uri.EscapeDataString(id)}/json", http.RequestAborted);
+
     private async Task CommitAsync(HttpContext http)
     {
         var container = await FindAsync(http, http.Argument("container"));
+        if (SecretRedaction.Applies(await FindInspectedAsync(http, container.Engine, container.Id)))
+            throw ApiException.Conflict("the container has secrets or configs as variables, which the image would "
+                + "contain: use docker export to copy its files");
         var query = http.Request.Query.Where(argument => argument.Key != "container");
         await container.Engine.ForwardAsync(
             http, "/commit" + QueryString.Create(query).Add("container", container.Id).ToUriComponent());

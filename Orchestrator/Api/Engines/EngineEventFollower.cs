@@ -104,6 +104,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         if (one.Field("Actor") is not JsonObject actor)
             return;
+        SecretRedaction.OfEvent(one);
         if (one.Text("Type") == "network")
             actor["ID"] = await NetworkIds.ToClientAsync(view, engine, actor.Text("ID"), ct);
         if (view.IsCluster && actor.Field("Attributes") is JsonObject attributes)

@@ -24,12 +24,25 @@ internal sealed class EngineHostEndpoints(ApiContext context)
             : ForwardAsync(http)).Requires(Verb.Read, "engine-host");
         routes.MapMethods("/plugins/{**id}", [HttpMethods.Post, HttpMethods.Delete], ForwardAsync)
             .Requires(Verb.Update, "engine-host");
-        routes.MapGet("/system/df", ForwardAsync).Requires(Verb.Read, "engine-host");
+        routes.MapGet("/system/df", DiskUsageAsync).Requires(Verb.Read, "engine-host");
         foreach (var kind in new[] { "containers", "images", "volumes", "build" })
             routes.MapPost($"/{kind}/prune", PruneAsync).Requires(Verb.Prune, "engine-host");
     }
 
     private Task ForwardAsync(HttpContext http) => context.Engines.For(http).Local.ForwardAsync(http);
+
+    /// <summary>Not a call with a timeout: measuring large volumes takes long.</summary>
+    private async Task DiskUsageAsync(HttpContext http)
+    {
+        var (engine, ct) = (context.Engines.For(http).Local, http.RequestAborted);
+        using var request = await engine.RequestAsync(HttpMethod.Get, http.Target(), http.Version(), ct);
+        using var response = await engine.SendAsync(request, ct);
+        await NodeEngine.RequireSuccessAsync(response, ct);
+        var usage = JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(ct)) ?? new JsonObject();
+        foreach (var container in usage.Field("Containers").Items())
+            SecretRedaction.OfListed(container);
+        await JsonTree.RespondAsync(http, usage);
+    }
 
     /// <summary>Never on all nodes at once: the volume of a stopped database counts as unused.</summary>
     private async Task PruneAsync(HttpContext http)

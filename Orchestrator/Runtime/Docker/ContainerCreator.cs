@@ -22,13 +22,19 @@ internal sealed partial class ContainerCreator(
     private readonly SharedContainers _sources = new(client, cluster);
     private readonly NetworkJoins _joins = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
+    private readonly VolumeSetup _setup = new(client);
 
     public EngineNetworks Networks { get; } = new(client, cluster, log);
+
+    public VolumeSubpaths Subpaths { get; } = VolumeSubpaths.Of(cluster);
 
     public async Task<string> CreateAsync(RuntimeTask task, CancellationToken ct)
     {
         var api = await client.NegotiateAsync(ct);
-        var body = ContainerMapper.Map(task, api);
+        var emulatesSubpaths = SubpathMounts.AreEmulated(task, api);
+        var body = emulatesSubpaths
+            ? SubpathMounts.Map(task, api, Subpaths.PinsOf(task.Name))
+            : ContainerMapper.Map(task, api);
         if (PushedReference.IsPushed(task.Container.Image))
             body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
@@ -39,6 +45,11 @@ internal sealed partial class ContainerCreator(
             await _sources.FindAsync(task.Shared, ct);
         }
         await _images.RefreshAsync(task, ct);
+        if (ImageUser.Matters(task) || VolumeSetup.Matters(task))
+            await _images.FetchAsync(task, ct); // a missing image must leave no volume
+        if (ImageUser.Matters(task))
+            body.User = ImageUser.Resolve(task, await client.AskAsync(
+                (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
         var sources = await _sources.FindAsync(task.Shared, ct); // some may have gone during a pull
         ContainerMapper.Share(body.HostConfig!, sources);
         Dictionary<string, EndpointSettings> joins = [];
@@ -46,13 +57,25 @@ internal sealed partial class ContainerCreator(
             joins = ContainerMapper.Join(body, task.Networks, await Networks.MakeAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
         await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
-        var id = await CreateSharingAsync(task, body, sources, ct);
+        var volumes = await _setup.LocateAsync(task, ct);
+        var id = await Subpaths.CreateAsync(
+            task, volumes, emulatesSubpaths, () => CreateSharingAsync(task, body, sources, ct));
         // Again: another task may have created the volume while the image was pulled.
         await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
+        await VolumeSetup.ApplyAsync(task, volumes, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
         await _joins.JoinAsync(id, joins, ct);
         return id;
+    }
+
+    /// <summary>Releases the subpaths of containers that someone else has removed.</summary>
+    /// <param name="listed">may lack a container that was created just now</param>
+    public async Task ReleaseLostSubpathsAsync(IEnumerable<string> listed, CancellationToken ct)
+    {
+        foreach (var id in Subpaths.ContainerIds.Except(listed, StringComparer.Ordinal))
+            if (await client.FindContainerAsync(id, ct) is null)
+                Subpaths.Release(id);
     }
 
     /// <summary>Engines have many ways to say that what a container shares has just gone.</summary>

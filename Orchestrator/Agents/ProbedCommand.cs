@@ -1,0 +1,25 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Model.Templating;
+
+namespace Orchestrator.Agents;
+
+/// <summary>Gives the exec probes of a container its variables.</summary>
+internal static class ProbedCommand
+{
+    /// <exception cref="Runtime.RuntimeException">NotYet: the daemon has restarted, and lacks the secrets</exception>
+    public static async Task<ImmutableArray<string>> ExpandAsync(
+        AgentContext agent, Assignment task, ImmutableArray<string> words, CancellationToken ct)
+    {
+        if (!ContainerOptions.ExpandsVariables.Read(task.ServiceLabels)
+            || !words.Any(word => word.Contains('$', StringComparison.Ordinal)))
+            return words;
+        var container = task.Template.Container;
+        // Only the runtime knows the platform, and asking it is slow.
+        var node = container.Env.Any(entry => entry.Contains(".Node.Platform", StringComparison.Ordinal))
+            ? await agent.Runtime.DescribeAsync(ct)
+            : new NodeDescription();
+        var context = TemplateContext.Of(task, node with { Hostname = agent.Options.Hostname });
+        return ContainerSetup.CommandOfProbe(words, TemplateExpander.Expand(container, context), context, agent.Files);
+    }
+}
