@@ -38,7 +38,6 @@ public sealed class ProcessPlannerTests
 
     private static IEnumerable<TestCaseData> Impossible =>
     [
-        new(Plain with { Mounts = [new Mount { Target = "/x" }] }, "mounts"),
         new(Plain with { Tty = true }, "terminal"),
         new(Plain with { OpenStdin = true }, "standard input"),
         new(Plain with { ReadOnly = true }, "read-only"),

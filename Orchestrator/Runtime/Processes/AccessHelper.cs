@@ -41,7 +41,7 @@ public static class AccessHelper
     /// <summary>Moves the calling thread, which must never be reused, to the task's network and mounts.</summary>
     internal static void EnterNamespaces(ProcessPlan plan, RunRecord run)
     {
-        if (plan.Space.Kind == SpaceKind.Host)
+        if (plan.Space.IsHost)
             return;
         TaskSpace.Follow(run.Pid);
         if (!run.TaskLives)

@@ -23,7 +23,7 @@ internal static class HostInventory
         EngineLabels = StringMap.Empty
             .Add(DerivedLabels.KernelVersion, ProcFiles.TryRead("/proc/sys/kernel/osrelease").Trim())
             .Add(DerivedLabels.OperatingSystem, RuntimeInformation.OSDescription),
-        Plugins = ["Log/json-file"],
+        Plugins = ["Log/json-file", "Volume/local"],
         Runtime = "process",
     };
 

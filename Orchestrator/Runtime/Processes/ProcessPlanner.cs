@@ -20,14 +20,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         CheckLimits(task.Limits);
         var account = Account(spec);
         var env = Environment(task, account, ports);
-        var directory = Directory(spec);
+        var directory = Directory(spec, space);
         var prefix = Prefix(spec, account);
         var logs = LogLimits.From(task.LogDriver);
         return new ProcessPlan
         {
             TaskId = task.TaskId,
             ClusterId = task.ClusterId,
-            Argv = [.. prefix, .. Program(spec, PathOf(env), directory)],
+            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, space)],
             PrefixLength = prefix.Length,
             Env = env,
             Directory = directory,
@@ -48,7 +48,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
-    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory)
+    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SpacePlan space)
     {
         ImmutableArray<string> words = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
         if (spec.Command.IsEmpty || words.IsEmpty)
@@ -59,7 +59,11 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
         if (words.Any(word => word.Contains('\0')))
             Unsupported.Reject("an argument contains a NUL byte");
-        var program = ProgramPath.Find(words[0], path, directory);
+        // Only the task can see a program in one of its volumes.
+        var program = words[0].Contains('/') && Path.GetFullPath(words[0], directory) is var full
+            && space.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target))
+                ? full
+                : ProgramPath.Find(words[0], path, directory);
         if (program is null)
             Unsupported.Reject(
                 $"no such program: {words[0]} (the process runtime treats the image name as a program on the host; "
@@ -124,10 +128,11 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     /// <summary>The task listens on the very port that its users know inside.</summary>
     private static PortConfig Own(PortConfig port) => port with { Published = port.Target, HostIp = "" };
 
-    private static string Directory(ContainerSpec spec)
+    private static string Directory(ContainerSpec spec, SpacePlan space)
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
-        if (!directory.StartsWith('/') || !System.IO.Directory.Exists(directory))
+        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || space.Mounts.Any(mount =>
+            MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory))))
             Unsupported.Reject($"there is no directory {directory} on this host (an absolute path is needed)");
         return directory;
     }
@@ -193,8 +198,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             Unsupported.Reject($"invalid health check {test[0]}: use NONE, or CMD or CMD-SHELL with a command");
         if (test is [] or ["NONE", ..])
             return [];
-        if (space.Kind != SpaceKind.Host)
-            Tool(SpaceEntry.Program, "a health check in its network");
+        if (!space.IsHost)
+            Tool(SpaceEntry.Program, "a health check in its namespaces");
         return test;
     }
 

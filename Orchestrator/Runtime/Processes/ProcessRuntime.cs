@@ -10,13 +10,15 @@ namespace Orchestrator.Runtime.Processes;
 /// The runtime of a host without Docker: a task is a process group of its own under a <see cref="Shim"/>. All memory is
 /// in the tasks' directories; this object may be dropped and made anew at any moment.
 /// </summary>
-public sealed partial class ProcessRuntime : IContainerRuntime
+public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 {
     private readonly ProcessRuntimeOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly ProcessObserver _states;
     private readonly SpacePlanner _spaces;
+    private readonly ProcessVolumes _volumes;
+    private readonly MountPlanner _mounts;
     private readonly TaskEnding _ending;
     private readonly ChangeFeed _feed;
     private readonly HealthMonitor _health;
@@ -31,6 +33,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime
         (_options, _time, _log) = (options, time, log);
         _states = new ProcessObserver(options);
         _spaces = new SpacePlanner(_states);
+        _volumes = new ProcessVolumes(options.VolumeRoot, time);
+        _mounts = new MountPlanner(_volumes, _states);
         _ending = new TaskEnding(_states, time);
         _feed = new ChangeFeed(options.Root, time);
         _health = new HealthMonitor(_feed, time);
@@ -41,7 +45,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime
 
     internal ProcessTaskAccess Access => new(_options, _states);
 
-    public Task<NodeDescription> DescribeAsync(CancellationToken ct) => Task.FromResult(HostInventory.Describe());
+    public Task<NodeDescription> DescribeAsync(CancellationToken ct) =>
+        Task.FromResult(HostInventory.Describe() with { Volumes = Inventory() });
 
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
@@ -56,7 +61,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
                 return id;
             Warn(task.Limits);
             var ports = HostPorts.Assign(task.HostPorts, PortsInUse());
-            var space = _spaces.Plan(task);
+            var space = _spaces.Plan(task) with { Mounts = _mounts.Plan(task) };
             var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
             var plan = planner.Plan(task, space, ports);
             var account = planner.Account(task.Container);
@@ -69,6 +74,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
             Directory.CreateDirectory(TaskDirectory.MarkDirectory(_options.Root));
             if (!space.Hosts.IsEmpty)
                 WriteHosts(directory, space);
+            _mounts.Create(task, space.Mounts, account, IsInUse);
             plan.Save(directory.SpecFile);
             return id;
         }
@@ -91,6 +97,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime
         if (seen.State == ContainerState.Created)
         {
             _spaces.RequireOwner(plan.Space);
+            _volumes.Verify(plan.Space.Mounts);
             var complaint = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
             seen = _states.Observe(plan);
             if (seen.State == ContainerState.Created)
@@ -187,11 +194,59 @@ public sealed partial class ProcessRuntime : IContainerRuntime
     public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
         Task.FromResult<NetworkId?>(null);
 
+    public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
+        OnDisk(() => volume.Matches(_volumes.Find(volume.EngineName)) ? _volumes.DataOf(volume.EngineName) : null));
+
+    public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
+        OnDisk(() => volume.Matches(_volumes.Create(volume.EngineName, volume.Id))
+            ? _volumes.DataOf(volume.EngineName)
+            : throw new RuntimeException(
+                RuntimeFailure.Rejected, $"another volume named {volume.EngineName} exists on this node")));
+
+    public async Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct)
+    {
+        try
+        {
+            if (volume.Matches(_volumes.Find(volume.EngineName)))
+            {
+                if (IsInUse(volume.EngineName))
+                    throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
+                _volumes.Detach(volume.EngineName);
+            }
+            await Task.Run(_volumes.DeleteDetached, ct).WaitAsync(ct);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot delete the volume's files: {e.Message}", e);
+        }
+    }
+
+    public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
+
     /// <summary>The tasks go on; only the health checks end.</summary>
     public async ValueTask DisposeAsync()
     {
         await _health.DisposeAsync();
         _planning.Dispose();
+    }
+
+    private VolumeInventory? Inventory() =>
+        OnDisk(_volumes.List) is { IsEmpty: false } volumes ? new VolumeInventory { Volumes = volumes } : null;
+
+    private bool IsInUse(string volume) => _states.All().Any(plan =>
+        plan.Space.Mounts.Any(mount => mount.Volume == volume)
+        && _states.Observe(plan).State == ContainerState.Running);
+
+    private static T OnDisk<T>(Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot access the volumes: {e.Message}", e);
+        }
     }
 
     private static void WriteHosts(TaskDirectory directory, SpacePlan space)

@@ -19,4 +19,7 @@ public sealed record ProcessRuntimeOptions(string DataDir, ClusterId ClusterId, 
             "this node cannot attach tasks to networks");
 
     internal string Root => Path.Combine(DataDir, "processes");
+
+    /// <summary>Kept when the node leaves its cluster.</summary>
+    internal string VolumeRoot => Path.Combine(DataDir, "volumes");
 }

@@ -62,6 +62,8 @@ public static class Shim
     {
         var started = new TaskSpace(plan.Space, directory).Run(() =>
         {
+            if (!Directory.Exists(plan.Directory))
+                throw new Win32Exception(0, $"there is no directory {plan.Directory}");
             Directory.SetCurrentDirectory(plan.Directory);
             TaskCgroup.TryWrite("/proc/self/oom_score_adj", plan.OomScoreAdj.ToString());
             return cgroup.Inside(plan.Limits, () => Spawner.Start(plan, pump.Stdout, pump.Stderr));

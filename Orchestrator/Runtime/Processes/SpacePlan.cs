@@ -33,6 +33,11 @@ internal sealed record SpacePlan(SpaceKind Kind)
     /// <summary>Id of the task whose network it is.</summary>
     internal string Owner { get; init; } = "";
 
+    internal ImmutableArray<MountPlan> Mounts { get; init; } = [];
+
+    /// <summary>The task has no namespace of its own.</summary>
+    internal bool IsHost => Kind == SpaceKind.Host && Mounts.IsEmpty;
+
     internal void AddTo(FieldFile file)
     {
         file.Add("space", (int)Kind);
@@ -40,6 +45,7 @@ internal sealed record SpacePlan(SpaceKind Kind)
         file.Add("resolver", ResolverFile);
         file.AddAll("host", Hosts);
         file.Add("owner", Owner);
+        file.AddAll("mount", Mounts.SelectMany(mount => mount.ToFields()));
     }
 
     internal static SpacePlan Read(FieldFile file) => new((SpaceKind)file.Number("space"))
@@ -48,5 +54,6 @@ internal sealed record SpacePlan(SpaceKind Kind)
         ResolverFile = file.Text("resolver"),
         Hosts = file.All("host"),
         Owner = file.Text("owner"),
+        Mounts = MountPlan.Read(file.All("mount")),
     };
 }

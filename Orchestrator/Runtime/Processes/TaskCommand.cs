@@ -14,7 +14,7 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     {
         using var patience = new CancellationTokenSource(limit, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
-        using var mounts = plan.Space.Kind == SpaceKind.Host ? null : TaskSpace.OpenTrustedMounts(pid);
+        using var mounts = plan.Space.IsHost ? null : TaskSpace.OpenTrustedMounts(pid);
         using var process = Process.Start(StartInfo(command, mounts))
             ?? throw new IOException($"{command[0]} did not start");
         var output = new OutputTail();
@@ -50,11 +50,11 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
     {
         var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
-        var entry = plan.Space.Kind == SpaceKind.Host ? [] : SpaceEntry.Into(pid, mounts, plan.Directory);
+        var entry = plan.Space.IsHost ? [] : SpaceEntry.Into(pid, mounts, plan.Directory);
         ImmutableArray<string> words = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
         var start = new ProcessStartInfo(words[0], words[1..])
         {
-            WorkingDirectory = plan.Directory,
+            WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/",
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,

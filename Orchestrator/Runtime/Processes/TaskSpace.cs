@@ -7,7 +7,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Orchestrator.Runtime.Processes;
 
 /// <summary>
-/// Starts a task's program in a network of its own. Only one thread of the shim goes there and ends when the program
+/// Starts a task's program in namespaces of its own. Only one thread of the shim goes there and ends when the program
 /// runs: the shim keeps the host's files and network, and the task's network lives and ends with its processes.
 /// </summary>
 internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
@@ -32,6 +32,8 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
 
     private static readonly ImmutableArray<string> ResolverServiceFiles = ["resolv.conf", "stub-resolv.conf"];
 
+    private bool HasMounts => !plan.Mounts.IsEmpty;
+
     private ImmutableArray<(string Source, string Target)> Files =>
         plan.ResolverFile.Length > 0
             ? [(plan.ResolverFile, ResolverPath), (directory.HostsFile, HostsPath)]
@@ -44,6 +46,8 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     /// <param name="pid">of the task</param>
     internal void KeepFiles(int pid)
     {
+        if (plan.Kind == SpaceKind.Shared)
+            Owner()?.KeepFiles(pid);
         if (plan.Kind is not (SpaceKind.Joined or SpaceKind.Alone))
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
@@ -75,13 +79,16 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     /// <exception cref="Win32Exception">from <paramref name="spawn"/></exception>
     internal int? Run(Func<int> spawn)
     {
-        if (plan.Kind == SpaceKind.Host)
+        if (plan.IsHost)
             return spawn();
         int? pid = null;
         InThread(() =>
         {
-            if (TryEnter())
-                pid = spawn();
+            if (!TryEnter())
+                return;
+            if (HasMounts)
+                new TaskMounts(directory).Apply(plan.Mounts);
+            pid = spawn();
         });
         return pid;
     }
@@ -112,9 +119,10 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         {
             if (plan.Kind == SpaceKind.Shared)
                 return TryFollow();
-            Check(Native.Unshare(Native.NewNetwork | Native.NewMounts), "create a network namespace");
-            // What the host mounts and unmounts later happens here too, so nothing is kept busy; nothing goes back.
-            Check(Native.Mount("none", "/", null, Native.Recursive | Native.Slave, null), "isolate the task's mounts");
+            IsolateMounts();
+            if (plan.Kind == SpaceKind.Host)
+                return true;
+            Check(Native.Unshare(Native.NewNetwork), "create a network namespace");
             ReplaceFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // its ports are nobody else's
             RaiseLoopback();
@@ -126,6 +134,18 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             return false;
         }
     }
+
+    private static void IsolateMounts()
+    {
+        Check(Native.Unshare(Native.NewMounts), "create a mount namespace");
+        // What the host mounts and unmounts later happens here too, so nothing is kept busy; nothing goes back.
+        Check(Native.Mount("none", "/", null, Native.Recursive | Native.Slave, null), "isolate the task's mounts");
+    }
+
+    private TaskSpace? Owner() =>
+        TaskDirectory.Beside(directory, plan.Owner) is var home && ProcessPlan.Load(home.SpecFile) is { } owner
+            ? new TaskSpace(owner.Space, home)
+            : null;
 
     private void ReplaceFiles()
     {
@@ -165,7 +185,15 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             Say(StandardError, "the task whose network this task shares has just ended");
             return false;
         }
-        Follow(owner.Pid);
+        if (Owner() is { } space && (HasMounts || space.HasMounts))
+        {
+            // Each of the two sees only its own volumes.
+            Enter($"/proc/{owner.Pid}/ns/net", Native.NewNetwork);
+            IsolateMounts();
+            space.ReplaceFiles();
+        }
+        else
+            Follow(owner.Pid);
         return true;
     }
 
@@ -240,7 +268,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         _ = Native.Write(fd, bytes, bytes.Length);
     }
 
-    private static void Check(int result, string what)
+    internal static void Check(int result, string what)
     {
         if (result >= 0)
             return;

@@ -6,8 +6,8 @@ namespace Orchestrator.Runtime.Processes;
 /// <summary>
 /// What a plain process cannot be given is refused by name, never left out in silence: who asks for a read-only file
 /// system or fewer capabilities must not get a program without them. A hostname is left out: nothing depends on it, and
-/// every service may have one. What is shared of other tasks is there: all processes have the host's files, and
-/// <see cref="SpacePlanner"/> sees to their networks.
+/// every service may have one. <see cref="MountPlanner"/> checks the mounts, and <see cref="SpacePlanner"/> the
+/// networks.
 /// </summary>
 internal static class Unsupported
 {
@@ -17,7 +17,6 @@ internal static class Unsupported
     /// <exception cref="RuntimeException">Rejected, naming the first setting that cannot be honoured</exception>
     internal static void Check(ContainerSpec spec, SpacePlan space)
     {
-        Refuse(!spec.Mounts.IsEmpty, "mounts (bind, volume, tmpfs)");
         Refuse(spec.Tty, "a terminal");
         Refuse(spec.OpenStdin, "standard input kept open");
         Refuse(spec.ReadOnly, "a read-only root file system");
