@@ -56,6 +56,10 @@ public interface IContainerRuntime : IAsyncDisposable
     /// </summary>
     Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct);
 
+    /// <summary>The containers of one task, each as <see cref="InspectAsync"/> returns it.</summary>
+    async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
+        [.. (await ListAsync(ct)).Where(container => container.TaskId == task)];
+
     /// <summary>
     /// Names containers that changed, as hints to look: coalesced, perhaps more than did. Resumes by itself after a
     /// drop
@@ -189,6 +193,9 @@ public enum ContainerHealth
 /// <summary>What is the case with one container.</summary>
 public sealed record ContainerObservation(string ContainerId, TaskId TaskId, ContainerState State)
 {
+    /// <summary>Its name in the pod; empty for the task's main container.</summary>
+    public string Member { get; init; } = "";
+
     public int Pid { get; init; }
 
     /// <summary>null while it runs, and when it cannot be known.</summary>
