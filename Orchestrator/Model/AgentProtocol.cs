@@ -259,6 +259,16 @@ public sealed record LogOptions
     /// that does not know this sends the log: ask for no lines of it.
     /// </summary>
     [Key(5)] public bool Use { get; init; }
+
+    /// <summary>
+    /// An init container or sidecar. A task that has none of this name gives its main container, so the manager
+    /// requests only tasks for which that is right.
+    /// </summary>
+    [Key(6)] public string Container { get; init; } = "";
+
+    [Key(7)] public bool AllContainers { get; init; }
+
+    public bool SelectsContainers => AllContainers || Container.Length > 0;
 }
 
 public enum LogStream
@@ -289,6 +299,9 @@ public sealed record LogLine : LogMessage
     [Key(2)] public DateTimeOffset Timestamp { get; init; }
 
     [Key(3)] public ReadOnlyMemory<byte> Text { get; init; }
+
+    /// <summary>The init container or sidecar that wrote it; empty for the main container.</summary>
+    [Key(4)] public string Container { get; init; } = "";
 }
 
 /// <summary>Everything that was asked for has been sent. A stream that ends without it has broken off.</summary>

@@ -28,6 +28,9 @@ public sealed record ExecStreamRequest : StreamRequest
     [Key(7)] public int Columns { get; init; }
 
     [Key(8)] public int Rows { get; init; }
+
+    /// <summary>Empty for the main container. Others only for agents with <see cref="AgentAbilities.Pods"/>.</summary>
+    [Key(9)] public string Container { get; init; } = "";
 }
 
 /// <summary>Transfers a tar archive from or to a task.</summary>
@@ -51,6 +54,9 @@ public sealed record CopyStreamRequest : StreamRequest
 
     /// <summary>Give uploaded files the owners that the archive names.</summary>
     [Key(6)] public bool KeepsOwners { get; init; }
+
+    /// <inheritdoc cref="ExecStreamRequest.Container"/>
+    [Key(7)] public string Container { get; init; } = "";
 }
 
 /// <summary>One TCP connection to a port on the task's loopback interface.</summary>

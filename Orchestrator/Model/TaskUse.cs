@@ -31,6 +31,25 @@ public sealed record ContainerStats(
 
     /// <summary>Received and sent; null when it has no network of its own.</summary>
     [Key(5)] public ByteCounts? Network { get; init; }
+
+    /// <summary>The parts of a pod's sum; empty for a single container.</summary>
+    [Key(6)] public ImmutableArray<ContainerShare> Containers { get; init; } = [];
+}
+
+/// <summary>What one container of a pod uses. Their network is shared.</summary>
+[MessagePackObject]
+public sealed record ContainerShare
+{
+    /// <summary>Empty for the main container.</summary>
+    [Key(0)] public string Name { get; init; } = "";
+
+    [Key(1)] public long CpuNanoseconds { get; init; }
+
+    [Key(2)] public long MemoryBytes { get; init; }
+
+    [Key(3)] public long Pids { get; init; }
+
+    [Key(4)] public ByteCounts? Disk { get; init; }
 }
 
 /// <summary>Bytes since the start, seen from the task.</summary>

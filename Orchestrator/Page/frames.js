@@ -41,5 +41,10 @@ const Prefix = 'com.docker.swarm.';
 export function parsed(text) {
     const [time, whose] = text.split(' ', 2);
     const names = Object.fromEntries((whose ?? '').split(',').map(pair => pair.replace(Prefix, '').split('=')));
-    return { time, task: names['task.id'] ?? '', text: text.slice(time.length + (whose?.length ?? 0) + 2) };
+    return {
+        time,
+        task: names['task.id'] ?? '',
+        container: names['container.name'] ?? '',
+        text: text.slice(time.length + (whose?.length ?? 0) + 2),
+    };
 }

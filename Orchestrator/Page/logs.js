@@ -2,6 +2,7 @@
 import { cluster } from './cluster.js';
 import { stayBelow } from './controls.js';
 import { frames, parsed } from './frames.js';
+import { AllContainers, containerSelect } from './pod.js';
 import { ask } from './server.js';
 import { keepReading } from './streams.js';
 import { h, redraw } from './view.js';
@@ -25,11 +26,12 @@ export class Logs {
     follows = true;
     split = false;
     tail = '100';
+    container = '';
     problem = '';
     lines = 0;
     ended = false;
     #goesOn;
-    #terminal;
+    #mainIsTerminal;
     #single;
     #box = null;
     #columns = new Map();
@@ -46,11 +48,17 @@ export class Logs {
     constructor(path, goesOn, { isTerminal = false, isSingle = false }) {
         this.path = path;
         this.#goesOn = goesOn;
-        this.#terminal = isTerminal;
+        this.#mainIsTerminal = isTerminal;
         this.#single = isSingle;
     }
 
-    draw() {
+    /** The lines of selected containers always have frames. */
+    get #terminal() {
+        return this.#mainIsTerminal && !this.container;
+    }
+
+    /** @param members the init containers and sidecars to offer */
+    draw(members = []) {
         const choice = (label, name, title) =>
             h(
                 'label',
@@ -88,6 +96,7 @@ export class Logs {
                 !this.#terminal && choice('Ignore case', 'anyCase', 'Match both uppercase and lowercase letters'),
                 choice('Live', 'follows', 'Show new lines as they are written'),
                 !this.#terminal && !this.#single && choice('Split by task', 'split', 'A column for each task'),
+                containerSelect(members, this.container, name => this.#set('container', name), true),
                 h(
                     'select',
                     {
@@ -136,6 +145,7 @@ export class Logs {
             follow: this.follows,
             tail: time ? 'all' : this.tail,
             since: time && `${Math.floor(Date.parse(time) / 1000)}.${time.slice(20, -1)}`,
+            ...(this.container === AllContainers ? { 'all-containers': 1 } : { container: this.container }),
             ...(this.#terminal
                 ? {}
                 : {
@@ -267,6 +277,11 @@ export class Logs {
             const whose = span('task', nameOf(one.task), one.task);
             whose.style.setProperty('--hue', hueOf(one.task));
             line.append(whose);
+        }
+        if (one.container && this.container === AllContainers) {
+            const from = span('task', one.container);
+            from.style.setProperty('--hue', hueOf(one.container));
+            line.append(from);
         }
         line.append(span('text', one.text));
         return line;

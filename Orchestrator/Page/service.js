@@ -8,6 +8,7 @@ import { Growth, nodeLink } from './controls.js';
 import { domainList } from './domains.js';
 import { history } from './history.js';
 import { Logs } from './logs.js';
+import { containerTable, membersOf } from './pod.js';
 import { here, link } from './route.js';
 import { can, lacks, now, read } from './server.js';
 import { tasksCell } from './services.js';
@@ -106,13 +107,18 @@ export function serviceView([name]) {
                     logs = new Logs(`api/services/${service.ID}`, () => cluster.services.has(service.ID), {
                         isTerminal: service.Spec.TaskTemplate?.ContainerSpec?.TTY,
                     });
-                return h('div', { key: logs.path }, logs.draw());
+                return h('div', { key: logs.path }, logs.draw(membersOf(service.Spec.TaskTemplate)));
             case 'history':
                 return history(service, revisions.get(service.Version.Index), revisions.problem);
             case 'settings':
                 return settings(service, networks.get('once'));
             default:
-                return taskTable([...tasksOf(service.ID)], growth, 'node');
+                return h(
+                    'div',
+                    { key: 'tasks' },
+                    taskTable([...tasksOf(service.ID)], growth, 'node'),
+                    containerTable(membersOf(service.Spec.TaskTemplate)),
+                );
         }
     }
 

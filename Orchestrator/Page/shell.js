@@ -12,17 +12,18 @@ let library = null;
 
 /**
  * @param {HTMLElement} element
- * @param {string} task the task's id
+ * @param {{task: string, container: string}} target the task's id, and a container name or '' for the main one
  * @param {string[]} command
  * @param {() => void} started
  * @param {AbortSignal} signal ends the command, and removes the terminal
  * @returns {Promise<number>} the exit code
  */
-export async function runShell(element, task, command, started, signal) {
+export async function runShell(element, { task, container }, command, started, signal) {
     const path = `api/swarmnet/v1/tasks/${encodeURIComponent(task)}/exec`;
+    const query = container ? `?container=${encodeURIComponent(container)}` : '';
     library ??= load();
     // A browser hides why a WebSocket was refused, so a plain request goes first.
-    const [[{ Terminal }, { FitAddon }]] = await Promise.all([library, ask(path)]);
+    const [[{ Terminal }, { FitAddon }]] = await Promise.all([library, ask(path, { container })]);
     signal.throwIfAborted();
 
     const terminal = new Terminal({
@@ -39,7 +40,7 @@ export async function runShell(element, task, command, started, signal) {
     sizes.observe(element);
 
     const request = { Cmd: command, Stdin: true, Tty: true, Columns: terminal.cols, Rows: terminal.rows };
-    const channel = new TaskChannel(new URL(scoped(path), base), request, (frame, consumed) => {
+    const channel = new TaskChannel(new URL(scoped(path) + query, base), request, (frame, consumed) => {
         if (frame.kind === Kind.Ready) started();
         terminal.write(frame.payload, consumed);
     });

@@ -3,14 +3,18 @@ import { Answer } from './answer.js';
 import { ageOf, cluster, tasksOf } from './cluster.js';
 import { facts, nodeLink, sign } from './controls.js';
 import { Logs } from './logs.js';
+import { containerTable, membersOf } from './pod.js';
 import { refusalsOf } from './refusals.js';
 import { link } from './route.js';
-import { can, read } from './server.js';
+import { can, now as clock, read } from './server.js';
 import { isOver, kindOf, reasonOf } from './states.js';
 import { TaskTerminal } from './terminal.js';
 import { needsUsage, usage } from './usage.js';
 import { h } from './view.js';
 import { ago, bytes, count, cpus, fullMoment, imageOf, lasting } from './words.js';
+
+/** In milliseconds. */
+const PodRefresh = 3_000;
 
 export function taskView([id]) {
     const details = new Answer(() => read(`api/tasks/${encodeURIComponent(id)}`), 'read task');
@@ -28,7 +32,10 @@ export function taskView([id]) {
                 h('p', { class: 'empty' }, 'This task is no longer stored. ', link([], null, 'See the map')),
             );
         const service = cluster.services.get(task.ServiceID);
-        const more = details.get(task.State);
+        // The cluster's feed does not report the states of init containers and sidecars.
+        const isPolled = membersOf(details.value?.Spec).length > 0 && !isOver(task);
+        const more = details.get(isPolled ? `${task.State} ${Math.floor(clock() / PodRefresh)}` : task.State);
+        const members = membersOf(more?.Spec);
         logs ??= new Logs(`api/tasks/${task.ID}`, () => cluster.tasks.has(id) && !isOver(cluster.tasks.get(id)), {
             isTerminal: service?.Spec.TaskTemplate?.ContainerSpec?.TTY,
             isSingle: true,
@@ -103,8 +110,9 @@ export function taskView([id]) {
                 kind === 'running' && can('read usage') && use(task, more),
                 others(task),
             ),
-            terminal.draw(task.State === 'running' || task.State === 'starting'),
-            kind !== 'waiting' && can('read log') && logs.draw(),
+            containerTable(members, more?.Status.Containers),
+            terminal.draw(task.State === 'running' || task.State === 'starting', members),
+            kind !== 'waiting' && can('read log') && logs.draw(members),
         );
     }
 

@@ -1,4 +1,5 @@
 /** The terminal section of a task's view. */
+import { containerSelect } from './pod.js';
 import { can } from './server.js';
 import { h, redraw } from './view.js';
 
@@ -9,6 +10,7 @@ export class TaskTerminal {
     /** Counts the sessions, so that each gets an element of its own; 0 while the terminal is closed. */
     #number = 0;
     #status = '';
+    #container = '';
     #hasEnded = false;
 
     /** @param {string} task the task's id */
@@ -16,8 +18,11 @@ export class TaskTerminal {
         this.task = task;
     }
 
-    /** @param {boolean} isRunning whether a new session can start */
-    draw(isRunning) {
+    /**
+     * @param {boolean} isRunning whether a new session can start
+     * @param {any[]} members the init containers and sidecars to offer
+     */
+    draw(isRunning, members) {
         if (!can('create exec') || !(isRunning || this.#number)) return null;
         /** @type {(label: string, number: number) => object} */
         const button = (label, number) => h('button', { key: label, onclick: () => this.#show(number) }, label);
@@ -29,6 +34,10 @@ export class TaskTerminal {
                 { class: 'tools' },
                 this.#number ? button('Close terminal', 0) : button('Open terminal', 1),
                 this.#hasEnded && isRunning && button('Reconnect', this.#number + 1),
+                containerSelect(members, this.#container, name => {
+                    this.#container = name;
+                    this.#show(this.#number && this.#number + 1);
+                }),
                 h('span', { role: 'status', class: 'soft' }, this.#status),
             ),
             this.#number > 0 && h('div', { key: this.#number, class: 'task-terminal', attach: this.#attach }),
@@ -58,8 +67,9 @@ export class TaskTerminal {
         const report = (status, hasEnded) => {
             if (!life.signal.aborted) this.#report(status, hasEnded);
         };
+        const target = { task: this.task, container: this.#container };
         import('./shell.js')
-            .then(shell => shell.runShell(element, this.task, DefaultShell, () => report('', false), life.signal))
+            .then(shell => shell.runShell(element, target, DefaultShell, () => report('', false), life.signal))
             .then(
                 code => report(`The shell exited with code ${code}.`, true),
                 error => report(`The terminal has ended: ${error.message}.`, true),

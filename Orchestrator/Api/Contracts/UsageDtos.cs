@@ -49,6 +49,23 @@ public sealed record TaskUsageDto
 
     /// <summary>Absent when its node did not tell.</summary>
     public TaskReadingDto? Use { get; set; }
+
+    /// <summary>The main container and the sidecars. Absent for a single container with the default name.</summary>
+    public IReadOnlyList<ContainerUsageDto>? Containers { get; set; }
+}
+
+public sealed record ContainerUsageDto
+{
+    public string Name { get; set; } = "";
+
+    [JsonIgnore(Condition = Never)]
+    public AmountsDto Reserved { get; set; } = new();
+
+    [JsonIgnore(Condition = Never)]
+    public AmountsDto Limit { get; set; } = new();
+
+    /// <summary>Absent when it does not run. The task's network traffic is counted for its main container.</summary>
+    public TaskReadingDto? Use { get; set; }
 }
 
 public sealed record AmountsDto

@@ -20,7 +20,11 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         routes.MapMethods("/_ping", [HttpMethods.Get, HttpMethods.Head], PingAsync).Requires(Verb.Read, "api");
         routes.MapGet("/info", InfoAsync).Requires(Verb.Read, "info");
         routes.MapGet("/version", VersionAsync).Requires(Verb.Read, "info");
+        routes.MapGet("/swarmnet/v1/features", FeaturesAsync).Requires(Verb.Read, "api");
     }
+
+    private static Task FeaturesAsync(HttpContext http) =>
+        Respond.JsonAsync(http, new FeaturesDto { Pods = true }, FeatureJson.Wire.FeaturesDto);
 
     private async Task PingAsync(HttpContext http)
     {

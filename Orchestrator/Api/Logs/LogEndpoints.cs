@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Security.Access;
@@ -47,6 +48,10 @@ internal sealed class LogEndpoints(ApiContext context)
         HttpContext http, ManagerContext manager, ImmutableArray<ServiceId> services, bool tty, CancellationToken ct)
     {
         var options = LogRequestReader.Options(http);
+        var state = manager.State;
+        ContainerChoice.Require(
+            state, services.SelectMany(service => state.TasksOf(service).Values),
+            services.Select(state.Service).OfType<Service>(), options.Container);
         var log = new ServiceLog(manager, services, options) { Only = http.Argument("task") };
         if (!options.Follow && !log.HasTasks)
             throw ApiException.Missing($"no task matches this slot, node or ID prefix: {log.Only}");
@@ -58,13 +63,18 @@ internal sealed class LogEndpoints(ApiContext context)
         var state = manager.State;
         var task = Lookups.Task(state, http.RouteText("id"));
         var options = LogRequestReader.Options(http);
+        ContainerChoice.Require(state, [task], [], options.Container);
         return Response(http, manager, state.SpecOf(task).Template.Container.Tty, options)
-            .SendAsync(manager.Logs.ReadAsync([task], options, ct), ct);
+            .SendAsync(manager.ReadLogsAsync([task], options, ct), ct);
     }
 
     private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)
     {
-        var shape = new LogShape(!tty, http.Flag("timestamps"), http.Flag("details"));
+        tty &= !options.SelectsContainers; // the containers may differ in this, so their lines always have frames
+        var shape = new LogShape(!tty, http.Flag("timestamps"), http.Flag("details"))
+        {
+            NamesContainers = options.SelectsContainers,
+        };
         var search = LogSearch.Of(http);
         return tty && search is not null
             ? throw ApiException.Bad("cannot search this log: terminal output (--tty) is not split into lines")

@@ -9,7 +9,11 @@ namespace Orchestrator.Api.Logs;
 /// <summary>How the client wants its lines.</summary>
 /// <param name="Framed">false for terminals: bytes as they are</param>
 /// <param name="Details">with node, service and task before the text; the CLI builds its prefix from them</param>
-internal readonly record struct LogShape(bool Framed, bool Timestamps, bool Details);
+internal readonly record struct LogShape(bool Framed, bool Timestamps, bool Details)
+{
+    /// <summary>The details also have the name of the container.</summary>
+    public bool NamesContainers { get; init; }
+}
 
 /// <summary>One line as one frame: stream, three zeros, length in big endian, payload.</summary>
 internal static class LogFrame
@@ -44,7 +48,8 @@ internal static class LogFrame
         return shape.Details
             ? $"{time}com.docker.swarm.node.id={task?.NodeId?.Value},"
                 + $"com.docker.swarm.service.id={task?.ServiceId.Value},"
-                + $"com.docker.swarm.task.id={line.TaskId.Value} "
+                + $"com.docker.swarm.task.id={line.TaskId.Value}"
+                + (shape.NamesContainers ? $",com.docker.swarm.container.name={line.Container} " : " ")
             : time;
     }
 

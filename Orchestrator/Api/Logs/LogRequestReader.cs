@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 
 namespace Orchestrator.Api.Logs;
@@ -17,7 +18,11 @@ internal static class LogRequestReader
             Follow = http.Flag("follow"),
             Since = Since(http.Argument("since")),
             Tail = Tail(http.Argument("tail")),
+            Container = http.Argument(ContainerChoice.Parameter),
+            AllContainers = http.Flag("all-containers"),
         };
+        if (options is { AllContainers: true, Container.Length: > 0 })
+            throw ApiException.Bad("container and all-containers are mutually exclusive");
         return options.Stdout || options.Stderr
             ? options
             : throw Failed("Bad parameters: you must choose at least one stream");

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -62,6 +63,9 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
     /// </summary>
     private void Write(PooledBuffer buffer, LogLine line)
     {
+        if (shape.NamesContainers && line.Container.Length == 0 && store.Current is var state
+            && state.Task(line.TaskId) is { } task)
+            line = line with { Container = ContainerChoice.MainName(state, task) };
         if (line.Stream != LogStream.System)
             LogFrame.Write(buffer, line, TaskOf(line), shape);
         else if (follow)

@@ -16,7 +16,7 @@ internal sealed class LongLines
     /// <summary>For all unfinished lines together: thousands of tasks may write such lines at once.</summary>
     private const long MostOpenBytes = 32 << 20;
 
-    private readonly Dictionary<(TaskId Task, LogStream Stream), OpenLine> _open = [];
+    private readonly Dictionary<Source, OpenLine> _open = [];
     private long _openBytes;
 
     public static async IAsyncEnumerable<LogLine> JoinAsync(
@@ -33,7 +33,7 @@ internal sealed class LongLines
     /// <returns>null while the line is not whole</returns>
     private LogLine? Add(LogLine piece)
     {
-        var key = (piece.TaskId, piece.Stream);
+        var key = new Source(piece.TaskId, piece.Container, piece.Stream);
         var ends = piece.Text.Span is [.., (byte)'\n'] || piece.Text.Length < PieceBytes;
         if (!_open.TryGetValue(key, out var open))
         {
@@ -51,7 +51,7 @@ internal sealed class LongLines
     }
 
     /// <summary>It is too long: what follows is another line, and begins with a whole character.</summary>
-    private LogLine Cut((TaskId Task, LogStream Stream) key, OpenLine open)
+    private LogLine Cut(Source key, OpenLine open)
     {
         var line = open.ToLine();
         var length = WholeCharacters(line.Text.Span);
@@ -75,6 +75,8 @@ internal sealed class LongLines
         }
         return text.Length; // no UTF-8 at all
     }
+
+    private readonly record struct Source(TaskId Task, string Container, LogStream Stream);
 
     private sealed class OpenLine(LogLine first)
     {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -29,7 +30,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     {
         if (!options.Follow)
         {
-            await foreach (var line in manager.Logs.ReadAsync(All(), options, ct))
+            await foreach (var line in manager.ReadLogsAsync(All(manager.State), options, ct))
                 yield return line;
             yield break;
         }
@@ -49,7 +50,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
     }
 
-    private IReadOnlyList<ServiceTask> All() => New(TasksIn(manager.State));
+    private IReadOnlyList<ServiceTask> All(StateSnapshot state) => New(state, TasksIn(state));
 
     private IEnumerable<ServiceTask> TasksIn(StateSnapshot state) =>
         services.SelectMany(service => state.TasksOf(service).Values);
@@ -77,11 +78,11 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     private async Task StartReadersAsync(List<Task> readers, CancellationTokenSource stop)
     {
         var first = manager.State;
-        readers.Add(PumpAsync(New(TasksIn(first)), options, stop));
+        readers.Add(PumpAsync(All(first), options, stop));
         var fromStart = options with { Tail = -1, Since = null };
         await foreach (var change in manager.Store.WatchAsync(first.Index, stop.Token))
         {
-            if (New(Changed(change)) is { Count: > 0 } tasks)
+            if (New(change.Snapshot, Changed(change)) is { Count: > 0 } tasks)
                 readers.Add(PumpAsync(tasks, fromStart, stop));
             readers.RemoveAll(reader => reader.IsCompletedSuccessfully);
             if (services.All(service => change.Snapshot.Service(service) is null))
@@ -96,7 +97,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         try
         {
             if (tasks.Count > 0)
-                await foreach (var line in manager.Logs.ReadAsync(tasks, part, stop.Token))
+                await foreach (var line in manager.ReadLogsAsync(tasks, part, stop.Token))
                     await _lines.Writer.WriteAsync(line, stop.Token);
             completed = true;
         }
@@ -115,8 +116,11 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         : TasksIn(change.Snapshot);
 
     /// <summary>Tasks whose log is not read yet, of those that have, or had, something that can write lines.</summary>
-    private IReadOnlyList<ServiceTask> New(IEnumerable<ServiceTask> tasks) =>
-        [.. tasks.Where(task => HasLog(task) && IsWanted(task) && _known.Add(task.Key))];
+    private IReadOnlyList<ServiceTask> New(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
+    [
+        .. tasks.Where(task => HasLog(task) && IsWanted(task) && ContainerChoice.Has(state, task, options.Container)
+            && _known.Add(task.Key)),
+    ];
 
     private bool IsWanted(ServiceTask task) => Only.Length == 0
         || Only == task.Slot.ToString(CultureInfo.InvariantCulture)
@@ -124,6 +128,8 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         || (task.NodeId is { } node && (node.Value == Only
             || manager.State.Node(node)?.Description.Hostname == Only));
 
-    private static bool HasLog(ServiceTask task) =>
-        task.NodeId is not null && task.Status.State >= TaskState.Starting && task.Status.State != TaskState.Rejected;
+    /// <summary>An init container has a log even if the main container never starts.</summary>
+    private bool HasLog(ServiceTask task) => task.NodeId is not null
+        && (task.Status.State is >= TaskState.Starting and not TaskState.Rejected || task.Status.Containers.Any(
+            one => one.ContainerId.Length > 0 && (options.AllContainers || one.Name == options.Container)));
 }

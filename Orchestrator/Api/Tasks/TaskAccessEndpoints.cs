@@ -50,9 +50,13 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
             throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
         var manager = context.RequireManager(http);
         var state = manager.State;
-        var task = TaskTargets.Find(state, http.RouteText("id"));
+        var container = http.Argument(ContainerChoice.Parameter);
+        var task = TaskTargets.Find(state, http.RouteText("id"), container);
         manager.Audit?.Name = TaskTargets.NameOf(state, task);
         ServicePrivileges.RequireToEnter(manager, state, task);
+        var member = ContainerChoice.IsMember(state, task, container) ? container : "";
+        if (member.Length > 0 && ContainerChoice.NodeProblem(state, task) is { } problem)
+            throw ApiException.Conflict(problem);
         if (!http.WebSockets.IsWebSocketRequest)
         {
             var target = new TaskTargetDto { Id = task.Key, Name = TaskTargets.NameOf(state, task) };
@@ -73,8 +77,16 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
             KeepAliveTimeout = hasCredential ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
         });
         await new TaskSocket(socket, manager).ServeAsync(
-            task.NodeId!.Value, json => read(task.Id, json), http.RequestAborted);
+            task.NodeId!.Value, json => In(member, read(task.Id, json)), http.RequestAborted);
     }
+
+    /// <summary>A forwarded port needs no container: they share the task's network.</summary>
+    private static StreamRequest In(string container, StreamRequest request) => request switch
+    {
+        ExecStreamRequest exec => exec with { Container = container },
+        CopyStreamRequest copy => copy with { Container = container },
+        _ => request,
+    };
 
     /// <summary>Omits the request, whose arguments and variables may hold secrets.</summary>
     [LoggerMessage(LogLevel.Information, "Access to task {Task} by {Caller}: {Permission}")]

@@ -9,13 +9,16 @@ namespace Orchestrator.Api.Tasks;
 internal static class TaskTargets
 {
     /// <param name="text">a service, <c>SERVICE.SLOT</c>, <c>SERVICE.NODE</c>, or a task's name, id or prefix</param>
+    /// <param name="container">empty for the main container</param>
     /// <exception cref="ApiException">nothing has that name, or no such task is running</exception>
-    public static ServiceTask Find(StateSnapshot state, string text) =>
-        Candidates(state, text)
+    public static ServiceTask Find(StateSnapshot state, string text, string container = "") =>
+        WithContainer(state, [.. Candidates(state, text)], container)
             // A task stays in Starting until it is healthy, which is when users most want to look inside.
-            .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running })
+            .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running }
+                || (!task.Status.State.IsTerminal() && Runs(task, container)))
             .OrderBy(task => NodeOf(state, task)?.IsDown != false)
             .ThenBy(task => task.Desired > TaskState.Complete)
+            .ThenBy(task => !Runs(task, container))
             .ThenBy(task => task.Status.State != TaskState.Running)
             .ThenBy(task => task.Slot)
             .ThenBy(task => task.Key, StringComparer.Ordinal)
@@ -26,6 +29,16 @@ internal static class TaskTargets
         state.Services.GetValueOrDefault(task.ServiceId.Value) is { } service
             ? TaskMapper.NameOf(service.Spec, task)
             : task.Key;
+
+    private static IEnumerable<ServiceTask> WithContainer(StateSnapshot state, List<ServiceTask> tasks, string name)
+    {
+        if (tasks.Count > 0)
+            ContainerChoice.Require(state, tasks, [], name);
+        return tasks.Where(task => ContainerChoice.Has(state, task, name));
+    }
+
+    private static bool Runs(ServiceTask task, string container) =>
+        task.Status.Containers.Any(one => one.Name == container && one.State == PodContainerState.Running);
 
     private static IEnumerable<ServiceTask> Candidates(StateSnapshot state, string text)
     {

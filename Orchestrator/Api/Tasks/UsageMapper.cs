@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Tasks;
@@ -38,23 +39,47 @@ internal static class UsageMapper
     private static TaskUsageDto Task(StateSnapshot state, ServiceTask task, TaskStats? reading)
     {
         var spec = state.SpecOf(task);
-        var resources = spec.Template.Resources;
+        var main = ContainerChoice.MainName(state, task);
         return new TaskUsageDto
         {
             Id = task.Id.Value,
             Name = state.NameOf(task),
             Service = spec.Name,
             NodeId = task.NodeId?.Value ?? "",
-            Reserved = new AmountsDto
-            {
-                NanoCpus = resources?.Reservations?.NanoCpus ?? 0,
-                MemoryBytes = resources?.Reservations?.MemoryBytes ?? 0,
-            },
-            Limit = new AmountsDto
-            {
-                NanoCpus = resources?.Limits?.NanoCpus ?? 0, MemoryBytes = resources?.Limits?.MemoryBytes ?? 0,
-            },
+            Reserved = Amounts(spec.Template.TotalReservations()),
+            Limit = Amounts(spec.Template.TotalLimits()),
             Use = reading is null ? null : Reading(reading.ReadAt, reading.Stats),
+            Containers = spec.Template.Pod is null && main == PodNames.Main ? null :
+            [
+                Container(main, spec.Template.Resources, ShareOf(reading, "")),
+                .. spec.Template.PodContainers().Where(member => member.Kind == PodContainerKind.Sidecar)
+                    .Select(member => Container(member.Name, member.Resources, ShareOf(reading, member.Name))),
+            ],
         };
     }
+
+    private static ContainerUsageDto Container(string name, ResourceRequirements? resources, TaskReadingDto? use) =>
+        new()
+        {
+            Name = name, Reserved = Amounts(resources?.Reservations), Limit = Amounts(resources?.Limits), Use = use,
+        };
+
+    /// <param name="name">empty for the main container</param>
+    private static TaskReadingDto? ShareOf(TaskStats? reading, string name)
+    {
+        if (reading is { Stats.Containers.IsEmpty: true } && name.Length == 0)
+            return Reading(reading.ReadAt, reading.Stats);
+        return reading?.Stats.Containers.FirstOrDefault(one => one.Name == name) is { } share
+            ? Reading(reading.ReadAt, new ContainerStats(share.CpuNanoseconds, share.MemoryBytes, 0, share.Pids)
+            {
+                Disk = share.Disk, Network = name.Length == 0 ? reading.Stats.Network : null,
+            })
+            : null;
+    }
+
+    private static AmountsDto Amounts(NodeResources? reserved) =>
+        new() { NanoCpus = reserved?.NanoCpus ?? 0, MemoryBytes = reserved?.MemoryBytes ?? 0 };
+
+    private static AmountsDto Amounts(ResourceLimits? limits) =>
+        new() { NanoCpus = limits?.NanoCpus ?? 0, MemoryBytes = limits?.MemoryBytes ?? 0 };
 }

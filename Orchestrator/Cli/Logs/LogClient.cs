@@ -18,7 +18,8 @@ internal static class LogClient
             ApiQuery.Path(collection, target.Name, "/logs"), ("stdout", "1"), ("stderr", "1"),
             ("follow", lines.Follow ? "1" : null), ("since", lines.Since), ("until", lines.Until), ("grep", lines.Grep),
             ("regex", lines.Regex), ("timestamps", lines.Timestamps ? "1" : null), ("tail", lines.Tail),
-            ("task", lines.Task), ("details", details ? "1" : null));
+            ("task", lines.Task), ("details", details ? "1" : null), ("container", lines.Container),
+            ("all-containers", lines.AllContainers ? "1" : null));
         return api.StreamAsync(path, ct);
     }
 }
@@ -35,4 +36,11 @@ internal sealed record LogTarget(LogScope Scope, string Name);
 /// <param name="Task">a slot, node or task id</param>
 internal sealed record LogSelection(
     bool Follow, string? Since, string? Until, string? Grep, string? Regex, bool Timestamps, string Tail,
-    string? Task = null);
+    string? Task = null)
+{
+    public string? Container { get; init; }
+
+    public bool AllContainers { get; init; }
+
+    public bool SelectsContainers => AllContainers || Container is not null;
+}

@@ -9,6 +9,9 @@ internal sealed record ParsedLine(string Time, string NodeId, string ServiceId, 
     /// <summary>Other attributes, <c>key=value</c> by commas.</summary>
     public string Details { get; init; } = "";
 
+    /// <summary>Empty unless containers were selected.</summary>
+    public string Container { get; init; } = "";
+
     /// <summary>With its line end, as it was written.</summary>
     public ReadOnlyMemory<byte> Message { get; init; }
 }
@@ -37,6 +40,7 @@ internal static class LogLineParser
                 "task.id", ""))
         {
             Details = string.Join(',', others),
+            Container = own.GetValueOrDefault("container.name", ""),
             Message = text,
         };
     }

@@ -34,12 +34,12 @@ internal sealed class LogPrefixes(Invocation run)
     public async Task<string> ForAsync(ParsedLine line, CancellationToken ct)
     {
         if (!_labels.TryGetValue(line.TaskId, out var label))
-        {
             _labels[line.TaskId] = label = await AskAsync(line, ct);
-            _width = Math.Max(_width, label.Length);
-        }
+        if (line.Container.Length > 0)
+            label = $"{label}/{line.Container}";
+        _width = Math.Max(_width, label.Length);
         var text = label.PadRight(_width) + " | ";
-        return run.Context.OutIsColoured ? ColourOf(line.TaskId) + text + Reset : text;
+        return run.Context.OutIsColoured ? ColourOf(line.TaskId + line.Container) + text + Reset : text;
     }
 
     private static string ColourOf(string taskId) => Colours[StableHash(taskId) % Colours.Length];

@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.Text;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands;
+using Orchestrator.Cli.Commands.Services;
+using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Syntax;
 
 namespace Orchestrator.Cli.Logs;
@@ -10,6 +12,7 @@ namespace Orchestrator.Cli.Logs;
 internal static class LogView
 {
     private const string All = "all";
+    private const string AllContainers = "--all-containers";
 
     public static Option[] Flags() =>
     [
@@ -23,6 +26,8 @@ internal static class LogView
         Flag.Switch("--details", "Print the attributes that the log driver keeps"),
         Flag.Switch("--raw", "Print the lines as they are, without prefix"),
         Flag.Switch("--no-task-ids", "Leave out the task ids"),
+        ContainerFlag.Create(),
+        Flag.Switch(AllContainers, "Show the logs of the main container, the init containers and the sidecars"),
         Flag.NoResolve(),
         Flag.NoTrunc(),
     ];
@@ -31,7 +36,9 @@ internal static class LogView
     public static async Task<int> ShowAsync(
         Invocation run, LogTarget target, LogSelection lines, IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
-        var isTerminal = services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
+        if (lines.SelectsContainers)
+            await run.Api.RequirePodsAsync(lines.AllContainers ? AllContainers : ContainerFlag.Name, ct);
+        var isTerminal = !lines.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
         var prefixes = run.IsOn("--raw") || isTerminal ? null : new LogPrefixes(run);
         if (prefixes is not null)
             await prefixes.LearnAsync(services, ct);
@@ -53,6 +60,8 @@ internal static class LogView
     {
         if (run.IsOn("--follow") && run.Text("--until") is not null)
             throw CliException.Usage("--follow and --until cannot be used together", null, "Remove one of them.");
+        if (run.IsOn(AllContainers) && run.Has(ContainerFlag.Name))
+            throw CliException.Usage($"{ContainerFlag.Name} and {AllContainers} are mutually exclusive");
         return new LogSelection(
             Follow: run.IsOn("--follow"),
             Since: Moment(run, "--since"),
@@ -60,7 +69,11 @@ internal static class LogView
             Grep: run.Text("--grep"),
             Regex: run.Text("--regex"),
             Timestamps: run.IsOn("--timestamps"),
-            Tail: run.Text("--tail") is { } tail ? run.Read("--tail", tail, ParseTail) : All);
+            Tail: run.Text("--tail") is { } tail ? run.Read("--tail", tail, ParseTail) : All)
+        {
+            Container = run.Text(ContainerFlag.Name) is { Length: > 0 } container ? container : null,
+            AllContainers = run.IsOn(AllContainers),
+        };
     }
 
     private static string? Moment(Invocation run, string flag) =>

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Syntax;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Specs;
 
@@ -9,7 +10,7 @@ namespace Orchestrator.Cli.Specs;
 internal static class FileFlags
 {
     private const string Forms = "my_file, or source=my_file,target=NAME,mode=0440; follow=false pins the current "
-        + "version";
+        + "version;\nsource=my_file,env=NAME sets an environment variable instead";
 
     public static IEnumerable<Option> CreateOptions =>
     [
@@ -20,35 +21,39 @@ internal static class FileFlags
     public static IEnumerable<Option> UpdateOptions =>
     [
         Flag.List("--secret-add", $"Add or replace a secret: {Forms}", "secret"),
-        Flag.List("--secret-rm", "Remove a secret by its name", "secret"),
+        Flag.List("--secret-rm", "Remove a secret by its name, or one variable by env=NAME", "secret"),
         Flag.List("--config-add", $"Add or replace a config: {Forms}", "config"),
-        Flag.List("--config-rm", "Remove a config by its name", "config"),
+        Flag.List("--config-rm", "Remove a config by its name, or one variable by env=NAME", "config"),
     ];
-
-    public static Task CreateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct) =>
-        AddAsync(run, "", spec.Container(), ct);
 
     public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         var container = spec.Container();
         container.Secrets = Without(run, "--secret-rm", container.Secrets);
         container.Configs = Without(run, "--config-rm", container.Configs);
-        await AddAsync(run, "-add", container, ct);
+        await AddAsync(run, run, "-add", container, ct);
     }
 
     private static IReadOnlyList<T>? Without<T>(Invocation run, string flag, IReadOnlyList<T>? files)
         where T : INamedFile
     {
         var names = run.List(flag);
-        ListFlag.WarnOfMissing(run, flag, names.Where(name => files?.Any(file => file.Name == name) != true));
-        return names.Count == 0 || files is null ? files : [.. files.Where(file => !names.Contains(file.Name))];
+        ListFlag.WarnOfMissing(run, flag, names.Where(name => files?.Any(file => Means(name, file)) != true));
+        return names.Count == 0 || files is null
+            ? files
+            : [.. files.Where(file => !names.Any(name => Means(name, file)))];
     }
 
-    private static async Task AddAsync(
-        Invocation run, string suffix, ContainerSpecDto container, CancellationToken ct)
+    private static bool Means(string text, INamedFile file) => text.Split('=', 2) is ["env", var variable]
+        ? file.File?.Name == PodNames.VariableTarget + variable
+        : file.Name == text;
+
+    /// <param name="flags">has the values; <paramref name="run"/> has the daemon</param>
+    public static async Task AddAsync(
+        Invocation run, Invocation flags, string suffix, ContainerSpecDto container, CancellationToken ct)
     {
-        var secrets = run.ParseEach($"--secret{suffix}", FileSyntax.Parse<SecretReferenceDto>);
-        var configs = run.ParseEach($"--config{suffix}", FileSyntax.Parse<ConfigReferenceDto>);
+        var secrets = flags.ParseEach($"--secret{suffix}", FileSyntax.Parse<SecretReferenceDto>);
+        var configs = flags.ParseEach($"--config{suffix}", FileSyntax.Parse<ConfigReferenceDto>);
         string[] missing =
         [
             .. await FindAsync(run, TaskFileClient.Secret, secrets, ct),

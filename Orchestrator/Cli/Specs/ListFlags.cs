@@ -146,7 +146,8 @@ internal static class ListFlags
 
     private static IEnumerable<ListFlag> Records() =>
     [
-        new OrderedFlag<MountDto>("mount", "Volume, bind or tmpfs mount: type=bind,source=/a,target=/b,readonly")
+        new OrderedFlag<MountDto>(
+            "mount", "Volume, bind, tmpfs or scratch mount: type=bind,source=/a,target=/b,readonly")
         {
             Section = FlagSection.Storage,
             Value = "mount", Removed = "a mount by its target", Parse = text => [MountSyntax.Parse(text)],

@@ -19,6 +19,7 @@ internal static class SpecBuilder
         .. ListFlags.All(text => text).Select(flag => flag.CreateOption),
         NetworkFlags.CreateOption.In(FlagSection.Networking),
         .. FileFlags.CreateOptions.In(FlagSection.Storage),
+        .. PodFlags.CreateOptions.In(FlagSection.Container),
     ];
 
     public static IEnumerable<Option> UpdateOptions() =>
@@ -31,6 +32,7 @@ internal static class SpecBuilder
         .. ListFlags.All(text => text).SelectMany(flag => flag.UpdateOptions),
         .. NetworkFlags.UpdateOptions.In(FlagSection.Networking),
         .. FileFlags.UpdateOptions.In(FlagSection.Storage),
+        .. PodFlags.UpdateOptions.In(FlagSection.Container),
     ];
 
     private static IEnumerable<Option> CommonOptions() =>
@@ -42,6 +44,15 @@ internal static class SpecBuilder
 
     /// <summary>The first argument is the image, the others replace its command.</summary>
     public static async Task<ServiceSpecDto> CreateAsync(Invocation run, CancellationToken ct)
+    {
+        var spec = Create(run);
+        await FileFlags.AddAsync(run, run, "", spec.Container(), ct);
+        await PodFlags.CreateAsync(run, spec, ct);
+        return spec;
+    }
+
+    /// <summary>The part that needs no daemon: without secrets, configs and other containers.</summary>
+    public static ServiceSpecDto Create(Invocation run)
     {
         var environment = Environment(run);
         var spec = new ServiceSpecDto { Name = run.Text("--name"), Mode = PlacementFlags.Mode(run) };
@@ -56,12 +67,22 @@ internal static class SpecBuilder
             container.Env = run.Read(
                 "--env-file", string.Join(' ', run.List("--env-file")), _ =>
                     environment.Collect(run.List("--env-file"), run.List("--env")));
-        await FileFlags.CreateAsync(run, spec, ct);
         return spec;
     }
 
     /// <summary>Changes <paramref name="spec"/> in place.</summary>
     public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        await PodFlags.UpdateAsync(run, spec, ct);
+        var member = PodFlags.Selected(run, spec);
+        if (member is not null)
+            PodFlags.Swap(spec, member);
+        await ApplyUpdateAsync(run, spec, ct);
+        if (member is not null)
+            PodFlags.Swap(spec, member);
+    }
+
+    private static async Task ApplyUpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         var container = spec.Container();
         container.Image = run.Text("--image") ?? container.Image;

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Syntax;
 
@@ -6,6 +7,7 @@ namespace Orchestrator.Cli.Syntax;
 public static class FileSyntax
 {
     /// <summary><c>db_password</c>, or <c>source=db_password,target=password,uid=0,gid=0,mode=0440,follow=false</c>.
+    /// <c>source=db_password,env=PASSWORD</c> is a variable.
     /// </summary>
     /// <exception cref="FormatException">says what is wrong with the text</exception>
     public static T Parse<T>(string text) where T : class, INamedFile, new()
@@ -14,7 +16,7 @@ public static class FileSyntax
         var target = new FileTargetDto { Uid = "0", Gid = "0", Mode = MountSyntax.ParseMode("mode", "0444") };
         var file = new T { File = target, Follow = true };
         if (text.Contains('=', StringComparison.Ordinal))
-            foreach (var (key, value) in CsvFields.ParsePairs(text))
+            foreach (var (key, value) in Checked(CsvFields.ParsePairs(text)))
                 Apply(file, target, key, value);
         else
             file.Name = text;
@@ -23,6 +25,13 @@ public static class FileSyntax
         target.Name ??= file.Name;
         return file;
     }
+
+    private static IReadOnlyList<KeyValuePair<string, string?>> Checked(
+        IReadOnlyList<KeyValuePair<string, string?>> pairs) =>
+        pairs.Any(pair => pair.Key == "env")
+        && pairs.FirstOrDefault(pair => pair.Key is "target" or "uid" or "gid" or "mode").Key is { } key
+            ? throw new FormatException($"{key} applies to a file, and cannot be combined with env")
+            : pairs;
 
     private static void Apply(INamedFile file, FileTargetDto target, string key, string? value)
     {
@@ -33,6 +42,9 @@ public static class FileSyntax
                 return;
             case "target":
                 target.Name = CsvFields.Required(key, value);
+                return;
+            case "env":
+                target.Name = PodNames.VariableTarget + CsvFields.Required(key, value);
                 return;
             case "uid":
                 target.Uid = CsvFields.Required(key, value);
@@ -48,7 +60,7 @@ public static class FileSyntax
                 return;
             default:
                 throw new FormatException(
-                    $"unknown key \"{key}\": valid keys are source, target, uid, gid, mode, follow");
+                    $"unknown key \"{key}\": valid keys are source, target, uid, gid, mode, follow, env");
         }
     }
 }

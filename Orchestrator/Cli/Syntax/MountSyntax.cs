@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Syntax;
@@ -7,13 +8,35 @@ namespace Orchestrator.Cli.Syntax;
 /// <summary><c>type=bind,source=/a,target=/b,readonly</c>: the long form of --mount.</summary>
 public static class MountSyntax
 {
+    private const string Scratch = "scratch";
+
     public static MountDto Parse(string text)
     {
         var mount = new MountDto { Type = "volume" };
+        var scratch = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var (key, value) in CsvFields.ParsePairs(text))
-            Apply(mount, key, value);
+            if (key == "scratch-medium")
+                scratch[PodNames.ScratchMedium] = OneOf(key, value ?? "", "disk", "memory");
+            else if (key == "scratch-size")
+                scratch[PodNames.ScratchSize] =
+                    SizeSyntax.ParseBytes(CsvFields.Required(key, value)).ToString(CultureInfo.InvariantCulture);
+            else
+                Apply(mount, key, value);
+        Refuse(scratch.Count > 0 && mount.Type != Scratch, "scratch-*", mount.Type!);
         Check(mount);
-        return mount;
+        return mount.Type == Scratch ? AsScratch(mount, scratch) : mount;
+    }
+
+    /// <summary>In the API it is a volume with a reserved driver, which Docker's clients preserve.</summary>
+    private static MountDto AsScratch(MountDto mount, SortedDictionary<string, string> options)
+    {
+        if (string.IsNullOrEmpty(mount.Source))
+            throw new FormatException("a scratch mount needs source=NAME, by which a task's containers share it");
+        var volume = mount.VolumeOptions ?? new VolumeOptionsDto();
+        if (volume with { Subpath = null } != new VolumeOptionsDto())
+            throw new FormatException("volume-subpath is the only volume-* option of type=scratch");
+        volume.DriverConfig = new() { Name = PodNames.ScratchDriver, Options = options.Count > 0 ? options : null };
+        return mount with { Type = "volume", VolumeOptions = volume };
     }
 
     private static void Apply(MountDto mount, string key, string? value)
@@ -136,7 +159,7 @@ public static class MountSyntax
 
     private static void Check(MountDto mount)
     {
-        OneOf("type", mount.Type!, "bind", "volume", "tmpfs", "npipe", "cluster", "image");
+        OneOf("type", mount.Type!, "bind", "volume", "tmpfs", Scratch, "npipe", "cluster", "image");
         if (string.IsNullOrEmpty(mount.Target))
             throw new FormatException("target is missing: add target=/path/in/the/container");
         if (mount.Type == "bind" && string.IsNullOrEmpty(mount.Source))
@@ -144,7 +167,9 @@ public static class MountSyntax
         if (mount.Type == "tmpfs" && !string.IsNullOrEmpty(mount.Source))
             throw new FormatException("a tmpfs mount cannot have a source");
         Refuse(mount.BindOptions is not null && mount.Type != "bind", "bind-*", mount.Type!);
-        Refuse(mount.VolumeOptions is not null && mount.Type is not ("volume" or "cluster"), "volume-*", mount.Type!);
+        Refuse(
+            mount is { VolumeOptions: not null, Type: not ("volume" or "cluster" or Scratch) }, "volume-*",
+            mount.Type!);
         Refuse(mount.TmpfsOptions is not null && mount.Type != "tmpfs", "tmpfs-*", mount.Type!);
         if (mount.BindOptions is { ReadOnlyForceRecursive: true } or { ReadOnlyNonRecursive: true } && !mount.ReadOnly)
             throw new FormatException("bind-recursive=readonly and bind-recursive=writable also require readonly");
@@ -170,7 +195,7 @@ public static class MountSyntax
             "bind-recursive",
             "bind-create-src", "volume-nocopy", "volume-label", "volume-driver", "volume-opt", "volume-subpath",
             "tmpfs-size",
-            "tmpfs-mode",
+            "tmpfs-mode", "scratch-medium", "scratch-size",
         ];
         var hint = Suggestions.DidYouMean(key, keys) ?? $"valid keys are {string.Join(", ", keys)}";
         return new FormatException($"unknown key \"{key}\": {hint}");

@@ -46,7 +46,6 @@ internal static class KeysWithoutEffect
         ("models", NoNeed),
         ("oom_kill_disable", "use oom_score_adj"),
         ("post_start", "run the command in the entrypoint"),
-        ("pre_stop", "run the command in the entrypoint when it receives the stop signal"),
         ("provider", "specify an image instead"),
         ("pull_refresh_after", "to pull a newer image, deploy the stack again"),
         ("runtime", OnNodes),

@@ -82,7 +82,7 @@ internal static class ServiceContainer
     }
 
     /// <summary>A text is split as a shell does it; a list stays as it is.</summary>
-    private static IReadOnlyList<string>? Words(Section service, string key)
+    public static IReadOnlyList<string>? Words(Section service, string key)
     {
         if (service.Find(key) is not YamlText text)
             return service.List(key);

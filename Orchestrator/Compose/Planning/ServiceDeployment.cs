@@ -14,6 +14,8 @@ internal sealed class ServiceDeployment(Section service)
     private readonly Section _deploy =
         service.Part("deploy") ?? new Section(new YamlMap([], service.Place), service.At("deploy"), service.Problems);
 
+    public Section Section => _deploy;
+
     public IReadOnlyDictionary<string, string>? Labels => _deploy.Map("labels");
 
     public string? EndpointMode => _deploy.Word("endpoint_mode", "vip", "dnsrr");

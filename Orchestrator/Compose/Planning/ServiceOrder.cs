@@ -54,6 +54,9 @@ internal static class ServiceOrder
             var isNeeded = options.Flag("required") ?? true;
             options.Ignore("restart", "a service keeps running when its dependency restarts");
             options.Close();
+            // A task's own init containers and sidecars always start first.
+            if (stack.Services.OwnerOf(other) is { } owner && stack.Services.Wanted.GetValueOrDefault(owner) == service)
+                continue;
             if (stack.Services.ProblemOf(other) is not { } problem)
                 yield return stack.Marks.NameOf(other) + (condition switch
                 {

@@ -10,21 +10,14 @@ internal static class ServicePlanner
     public static PlannedService Plan(string key, Section service, Stack stack)
     {
         StackMarks.CheckName(stack.Marks.NameOf(key), service);
-        var container = ServiceContainer.Of(key, service, stack);
-        container.Secrets = References(stack.Secrets.Of(service), file =>
-            new SecretReferenceDto { SecretName = file.Name, File = file.Target });
-        container.Configs = References(stack.Configs.Of(service), file =>
-            new ConfigReferenceDto { ConfigName = file.Name, File = file.Target });
-        var security = ServiceSecurity.Of(service, stack.Reading.Sources);
-        container.Privileges = security.Privileges;
+        var (container, options) = Container(key, service, stack);
         var deployment = new ServiceDeployment(service);
         var connections = ServiceConnections.Of(key, service, stack);
         var order = ServiceOrder.Labels(service, stack);
         var spec = new ServiceSpecDto
         {
             Name = stack.Marks.NameOf(key),
-            Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(Pull(service, stack.Builds)))
-                .SetItems(security.Labels)
+            Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(options))
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
                 .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
             TaskTemplate = new TaskSpecDto
@@ -43,10 +36,26 @@ internal static class ServicePlanner
         };
         spec.Labels = ServiceDomains.Complete(spec, service, stack);
         var build = ServiceBuild.Of(service, container.Image, stack);
+        spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);
         KeysWithoutEffect.Warn(service);
         deployment.Close();
         service.Close();
         return new PlannedService(key, spec, service.Place) { Build = build };
+    }
+
+    /// <returns>with the labels of the options that its keys set</returns>
+    public static (ContainerSpecDto Container, ImmutableSortedDictionary<string, string> Options) Container(
+        string key, Section service, Stack stack)
+    {
+        var container = ServiceContainer.Of(key, service, stack);
+        container.Secrets = References(stack.Secrets.Of(service), file =>
+            new SecretReferenceDto { SecretName = file.Name, File = file.Target });
+        container.Configs = References(stack.Configs.Of(service), file =>
+            new ConfigReferenceDto { ConfigName = file.Name, File = file.Target });
+        var security = ServiceSecurity.Of(service, stack.Reading.Sources);
+        container.Privileges = security.Privileges;
+        var options = Pull(service, stack.Builds).Concat(security.Labels).Concat(ServicePreStop.Labels(service));
+        return (container, options.ToImmutableSortedDictionary(StringComparer.Ordinal));
     }
 
     private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>

@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Compose.Reading;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Compose.Planning;
@@ -71,6 +72,12 @@ internal sealed class StackContents
     {
         var (target, uid, gid) = (options?.Text("target"), options?.Text("uid"), options?.Text("gid"));
         var mode = options is null ? null : FileBits.Of(options);
+        if (options?.Text("env") is { } variable)
+        {
+            if ((target ?? uid ?? gid) is not null || mode is not null)
+                options.Error("env", "cannot be combined with target, uid, gid or mode, which apply to a file");
+            target = PodNames.VariableTarget + variable;
+        }
         options?.Close();
         if (_known.TryGetValue(key, out var content))
         {

@@ -1,5 +1,7 @@
+using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Compose.Reading;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Compose.Planning;
@@ -32,6 +34,8 @@ internal sealed class StackVolumes
     {
         if (ExternalName.Of(volume, key) is { } external)
             return new StackVolume(external, new VolumeOptionsDto());
+        if (volume.Text("driver") == PodNames.ScratchDriver)
+            return Scratch(key, volume);
         var (driver, options) = (volume.Text("driver"), volume.Map("driver_opts"));
         var planned = new StackVolume(volume.Text("name") ?? marks.NameOf(key), new VolumeOptionsDto
         {
@@ -41,6 +45,23 @@ internal sealed class StackVolumes
         });
         volume.Close();
         return planned;
+    }
+
+    /// <summary>It belongs to one task, so it needs neither the stack's prefix nor its labels.</summary>
+    private static StackVolume Scratch(string key, Section volume)
+    {
+        var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        var given = volume.Part("driver_opts");
+        if (given?.Word(PodNames.ScratchMedium, "disk", "memory") is { } medium)
+            options[PodNames.ScratchMedium] = medium;
+        if (given?.Bytes(PodNames.ScratchSize) is { } size)
+            options[PodNames.ScratchSize] = size.ToString(CultureInfo.InvariantCulture);
+        given?.Close();
+        volume.Close();
+        return new StackVolume(key, new VolumeOptionsDto
+        {
+            DriverConfig = new() { Name = PodNames.ScratchDriver, Options = options.Count > 0 ? options : null },
+        });
     }
 }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Rendering;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Services;
@@ -25,8 +26,10 @@ internal static class PrettyService
         WritePlacement(text, spec.TaskTemplate?.Placement);
         WriteRollout(text, "UpdateConfig", spec.UpdateConfig);
         WriteRollout(text, "RollbackConfig", spec.RollbackConfig);
-        WriteContainer(text, spec.TaskTemplate?.ContainerSpec);
+        WriteContainer(text, "ContainerSpec", spec.TaskTemplate?.ContainerSpec);
         WriteResources(text, spec.TaskTemplate?.Resources);
+        foreach (var member in spec.TaskTemplate?.Pod?.Containers ?? [])
+            WriteMember(text, member);
         WriteRestart(text, spec.TaskTemplate?.RestartPolicy);
         WriteLogDriver(text, spec.TaskTemplate?.LogDriver);
         text.List("Networks", spec.TaskTemplate?.Networks?.Select(
@@ -86,11 +89,35 @@ internal static class PrettyService
         text.Line("Order", config.Order, 1);
     }
 
-    private static void WriteContainer(PrettyText text, ContainerSpecDto? container)
+    private static void WriteMember(PrettyText text, PodContainerDto member)
+    {
+        var kind = member.Kind == PodContainerDto.Init ? "Init container" : "Sidecar";
+        WriteContainer(text, $"{kind} {member.Name}", member.ContainerSpec);
+        text.List("Options", member.Options?.Select(option => $"{option.Key}={option.Value}"), 1);
+        if (member.Resources?.Reservations is { } reserved)
+            text.List("Reservations", AmountsOf(reserved.NanoCpus, reserved.MemoryBytes, pids: 0), 1);
+        if (member.Resources?.Limits is { } limits)
+            text.List("Limits", AmountsOf(limits.NanoCpus, limits.MemoryBytes, limits.Pids), 1);
+    }
+
+    private static IEnumerable<string> AmountsOf(long nanoCpus, long bytes, long pids)
+    {
+        if (nanoCpus > 0)
+            yield return $"{Amounts.OfCpus(nanoCpus)} CPU";
+        if (bytes > 0)
+            yield return Amounts.OfBytes(bytes);
+        if (pids > 0)
+            yield return $"{pids} PIDs";
+    }
+
+    private static string TypeOf(MountDto mount) =>
+        mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver ? "scratch" : mount.Type ?? "";
+
+    private static void WriteContainer(PrettyText text, string title, ContainerSpecDto? container)
     {
         if (container is null)
             return;
-        text.Title("ContainerSpec");
+        text.Title(title);
         text.Line("Image", container.Image, 1);
         text.Line("Entrypoint", Joined(container.Command), 1);
         text.Line("Args", Joined(container.Args), 1);
@@ -113,7 +140,8 @@ internal static class PrettyService
         text.List("Hosts", container.Hosts, 1);
         foreach (var mount in container.Mounts ?? [])
             text.Line(
-                "Mount", $"{mount.Type} {mount.Source} -> {mount.Target}{(mount.ReadOnly ? " (read-only)" : "")}", 1);
+                "Mount", $"{TypeOf(mount)} {mount.Source} -> {mount.Target}{(mount.ReadOnly ? " (read-only)" : "")}",
+                1);
         WriteFiles(text, "Secret", "/run/secrets/", container.Secrets);
         WriteFiles(text, "Config", "/", container.Configs);
     }
@@ -124,9 +152,10 @@ internal static class PrettyService
         foreach (var file in files ?? [])
         {
             var target = file.File?.Name ?? "";
-            text.Line(
-                name, $"{file.Name} -> {(target.StartsWith('/') ? "" : directory)}{target}"
-                    + (file.Follow == false ? " (pinned to its version)" : ""), 1);
+            var place = target.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal)
+                ? $"${target[PodNames.VariableTarget.Length..]}"
+                : $"{(target.StartsWith('/') ? "" : directory)}{target}";
+            text.Line(name, $"{file.Name} -> {place}{(file.Follow == false ? " (pinned to its version)" : "")}", 1);
         }
     }
 

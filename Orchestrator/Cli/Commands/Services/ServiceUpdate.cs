@@ -13,6 +13,7 @@ internal static class ServiceUpdate
             "swarmnet service update --image nginx:1.29 web",
             "swarmnet service update --dry-run --image nginx:1.29 web",
             "swarmnet service update --env-add DEBUG=1 --env-rm VERBOSE --limit-memory 256m web",
+            "swarmnet service update --container log --image busybox:1.37 web",
         ],
         Usage = "SERVICE",
         MinArguments = 1,
@@ -43,8 +44,13 @@ internal static class ServiceUpdate
         if (!rollback)
         {
             var image = service.Spec.Container().Image ?? "";
+            var podImages = PodImages.Of(service.Spec);
             await SpecBuilder.UpdateAsync(run, service.Spec, ct);
-            auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
+            if (!service.Spec.PodContainers().Any(member => member.Name == run.Text(PodFlags.Container)))
+                auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
+            else if (run.IsOn(ImageFlags.WithAuth))
+                auth = await ImageChoice.CredentialsAsync(run, image, ct);
+            await PodImages.PinAsync(run, service.Spec, podImages, auth, ct);
             if (run.IsOn("--dry-run"))
             {
                 SpecChanges.Write(run.Out, await ServiceUpdateCalls.PlanUpdateAsync(run, service, ct));

@@ -10,6 +10,7 @@ internal static class ServiceUpdateCalls
     public static async Task UpdateAsync(
         Invocation run, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
     {
+        await run.Api.RequirePodsAsync(service.Spec, ct);
         var answer = await WithPublishHintAsync(
             service.Spec, () => run.Api.UpdateServiceAsync(service, rollback, auth, ct));
         Warn(run, answer.Warnings);
@@ -18,6 +19,7 @@ internal static class ServiceUpdateCalls
     public static async Task<string> CreateAsync(
         Invocation run, ServiceSpecDto spec, string? auth, CancellationToken ct)
     {
+        await run.Api.RequirePodsAsync(spec, ct);
         var answer = await WithPublishHintAsync(spec, () => run.Api.CreateServiceAsync(spec, auth, ct));
         Warn(run, answer.Warnings);
         return answer.Id;
@@ -26,6 +28,7 @@ internal static class ServiceUpdateCalls
     /// <summary>What another specification would come to.</summary>
     public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
+        await run.Api.RequirePodsAsync(service.Spec, ct);
         var plan = await WithPublishHintAsync(service.Spec, () => run.Api.CompareServiceAsync(service, ct));
         Warn(run, plan.Warnings);
         return plan;
@@ -34,6 +37,7 @@ internal static class ServiceUpdateCalls
     /// <summary>Where its tasks would go.</summary>
     public static async Task<PlacementPlanDto> PlanAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
+        await run.Api.RequirePodsAsync(spec, ct);
         var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, ct));
         Warn(run, plan.Warnings);
         return plan;

@@ -24,6 +24,7 @@ internal static class CopyCommand
         [
             Flag.Switch("--archive", "Keep the user and group IDs of the source", "-a"),
             Flag.Switch("--follow-link", "Copy the target if the source is a symbolic link", "-L"),
+            ContainerFlag.Create(),
         ],
     };
 
@@ -53,7 +54,8 @@ internal static class CopyCommand
         if (destination == StandardStream && run.Context.OutIsTerminal)
             throw CliException.Usage("refusing to write a tar archive to a terminal", null, "Redirect the output.");
         var request = new DownloadRequestDto { Path = source, FollowLink = run.IsOn("--follow-link") };
-        await using var client = await TaskAccessClient.DownloadAsync(run.Api, task, request, ct);
+        var target = await ContainerFlag.AddressAsync(run, task, ct);
+        await using var client = await TaskAccessClient.DownloadAsync(run.Api, target, request, ct);
         await DedicatedThread.RunAsync(() =>
         {
             using var archive = new ChannelStream(client.Channel, line => Warn(run, line), ct);
@@ -75,7 +77,8 @@ internal static class CopyCommand
             Path.Combine(run.Context.Folder, source), run.IsOn("--follow-link")) { KeepsOwners = request.KeepOwners };
         if (packer is not null)
             (request.SourceName, request.SourceIsDirectory) = (CopyPlan.NameOf(source), packer.IsDirectory);
-        await using var client = await TaskAccessClient.UploadAsync(run.Api, task, request, ct);
+        var target = await ContainerFlag.AddressAsync(run, task, ct);
+        await using var client = await TaskAccessClient.UploadAsync(run.Api, target, request, ct);
         var result = DedicatedThread.RunAsync(() => client.ReadToExit(frame => Warn(run, frame.Text), ct));
         // A blocked read of standard input cannot be cancelled. Its thread ends with the process.
         var sending = DedicatedThread.RunAsync(() =>

@@ -32,13 +32,15 @@ internal static class ExecCommand
             Flag.List("--env", "Set an environment variable; NAME alone takes the local value", "NAME=value", "-e"),
             Flag.Text("--workdir", "Working directory of the command (default: the task's)", "path", "-w"),
             Flag.Text("--user", "User of the command, as name or UID[:GID] (default: the task's)", "user", "-u"),
+            ContainerFlag.Create(),
         ],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var request = RequestOf(run);
-        await using var client = await TaskAccessClient.ExecAsync(run.Api, run.Arguments[0], request, ct);
+        var target = await ContainerFlag.AddressAsync(run, run.Arguments[0], ct);
+        await using var client = await TaskAccessClient.ExecAsync(run.Api, target, request, ct);
         using var signals = new SignalQueue();
         using var raw = request is { Tty: true, Stdin: true } ? LocalTerminal.EnterRawMode() : null;
         // Blocked reads and writes cannot be cancelled. Their threads end with the process.

@@ -27,15 +27,15 @@ internal sealed class TaskAccessClient : IAsyncDisposable
     public string RootName { get; private set; } = "";
 
     public static Task<TaskAccessClient> ExecAsync(
-        ApiClient api, string target, ExecRequestDto request, CancellationToken ct) =>
+        ApiClient api, TaskAddress target, ExecRequestDto request, CancellationToken ct) =>
         OpenAsync(api, Route(target, "exec"), request, TaskAccessJson.Wire.ExecRequestDto, ct);
 
     public static Task<TaskAccessClient> DownloadAsync(
-        ApiClient api, string target, DownloadRequestDto request, CancellationToken ct) =>
+        ApiClient api, TaskAddress target, DownloadRequestDto request, CancellationToken ct) =>
         OpenAsync(api, Route(target, "download"), request, TaskAccessJson.Wire.DownloadRequestDto, ct);
 
     public static Task<TaskAccessClient> UploadAsync(
-        ApiClient api, string target, UploadRequestDto request, CancellationToken ct) =>
+        ApiClient api, TaskAddress target, UploadRequestDto request, CancellationToken ct) =>
         OpenAsync(api, Route(target, "upload"), request, TaskAccessJson.Wire.UploadRequestDto, ct);
 
     public static Task<TaskAccessClient> ConnectAsync(ApiClient api, string target, int port, CancellationToken ct) =>
@@ -66,6 +66,9 @@ internal sealed class TaskAccessClient : IAsyncDisposable
         await Channel.DisposeAsync();
         _socket.Dispose();
     }
+
+    private static string Route(TaskAddress target, string operation) =>
+        ApiQuery.With(Route(target.Task, operation), ("container", target.Container));
 
     private static string Route(string target, string operation) => target.Trim('.').Length > 0
         ? ApiQuery.Path(Collection, target, $"/{operation}")

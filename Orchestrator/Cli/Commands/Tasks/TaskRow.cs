@@ -30,7 +30,8 @@ internal static class TaskRows
         }
         var format = run.Text("--format");
         var isTable = format is null or "" or "table";
-        new ListView<TaskRow>(Columns(run.Now, run.IsOn("--no-trunc"), isTable), Shown).Write(run.Out, rows, format);
+        string[] shown = rows.Any(row => row.Task.Status.Containers is not null) ? [.. Shown, "Containers"] : Shown;
+        new ListView<TaskRow>(Columns(run.Now, run.IsOn("--no-trunc"), isTable), shown).Write(run.Out, rows, format);
         if (!isTable)
             return;
         run.Out.Flush();
@@ -64,7 +65,16 @@ internal static class TaskRows
             "ContainerID",
             "CONTAINER ID",
             row => ShownWords.Id(row.Task.Status.ContainerStatus?.ContainerId ?? "", inFull)),
+        new("Containers", "CONTAINERS", row => string.Join(", ", (row.Task.Status.Containers ?? []).Select(Describe))),
     ];
+
+    /// <summary><c>log running (2 restarts)</c>, <c>migrate exited 0</c>.</summary>
+    private static string Describe(PodContainerStatusDto container) => container switch
+    {
+        { State: "running", Ready: false, Kind: PodContainerDto.Sidecar } => $"{container.Name} not ready",
+        { State: "exited", ExitCode: { } code } => $"{container.Name} exited {code}",
+        _ => $"{container.Name} {container.State}",
+    } + container.Restarts switch { 0 => "", 1 => " (1 restart)", var count => $" ({count} restarts)" };
 
     private static string CurrentState(TaskStatusDto status, DateTimeOffset now) =>
         $"{ShownWords.Capitalize(status.State)} {Ages.Ago(status.Timestamp, now)}".TrimEnd();

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Traffic;
 using Orchestrator.Cli.Convergence;
 using Orchestrator.Cli.Rendering;
@@ -11,6 +12,7 @@ internal static class TopCommand
     private const string Nodes = "nodes";
     private const string Services = "services";
     private const string Tasks = "tasks";
+    private const string Containers = "containers";
     private const string Requests = "traffic";
 
     /// <summary>Between two looks: shorter, and the share of a processor would jump.</summary>
@@ -33,17 +35,27 @@ internal static class TopCommand
             "swarmnet top", "swarmnet top nodes", "swarmnet top traffic",
             "swarmnet top tasks --no-stream --format json",
         ],
-        Usage = "[nodes|services|tasks|traffic]",
+        Usage = "[nodes|services|tasks|containers|traffic]",
         MaxArguments = 1,
-        Flags = [Flag.Switch("--no-stream", "Print once and exit"), Flag.Format()],
+        Flags =
+        [
+            Flag.Switch("--no-stream", "Print once and exit"), Flag.Format(),
+            Flag.Text(ContainerFlag.Name, "Show only the containers of this name", "name", "-c"),
+        ],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var subject = run.Arguments.FirstOrDefault(Services);
-        if (subject is not (Nodes or Services or Tasks or Requests))
+        var subject = run.Arguments.FirstOrDefault(run.Has(ContainerFlag.Name) ? Containers : Services);
+        if (subject is not (Nodes or Services or Tasks or Containers or Requests))
             throw CliException.Usage(
-                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Requests}", "in \"swarmnet top\"");
+                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Requests}",
+                "in \"swarmnet top\"");
+        if (run.Has(ContainerFlag.Name) && subject != Containers)
+            throw CliException.Usage($"{ContainerFlag.Name} applies only to top {Containers}");
+        if (subject == Containers)
+            await run.Api.RequirePodsAsync($"top {Containers}", ct);
+        var only = run.Text(ContainerFlag.Name);
         var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
         var before = subject == Requests ? null : await run.Api.GetUsageAsync(ct);
@@ -60,7 +72,9 @@ internal static class TopCommand
             else
             {
                 var now = await run.Api.GetUsageAsync(ct);
-                var rows = RowsOf(subject, new UseRows(before, now));
+                var rows = RowsOf(subject, subject == Containers
+                    ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, only))
+                    : new UseRows(before, now));
                 UsageView(subject, traffic).Write(text, rows, run.Text("--format"));
                 before = now;
             }
@@ -131,7 +145,8 @@ internal static class TopCommand
         ];
     }
 
-    private static string[] Shown(string subject) => subject == Tasks ? ["Name", "Node"] : ["Name", "Tasks"];
+    private static string[] Shown(string subject) =>
+        subject is Tasks or Containers ? ["Name", "Node"] : ["Name", "Tasks"];
 
     private static Column<UsageRow>[] Columns(string subject) =>
     [

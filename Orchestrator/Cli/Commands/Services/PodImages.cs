@@ -1,0 +1,47 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Specs;
+using Orchestrator.Registries;
+
+namespace Orchestrator.Cli.Commands.Services;
+
+/// <summary>Pins the images of init containers and sidecars by the rules of <see cref="ImageChoice"/>.</summary>
+internal static class PodImages
+{
+    /// <returns>by container name</returns>
+    public static IReadOnlyDictionary<string, string?> Of(ServiceSpecDto? spec) =>
+        (spec?.PodContainers() ?? []).ToDictionary(one => one.Name!, one => one.ContainerSpec?.Image);
+
+    /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
+    /// <param name="auth">for the main image's registry</param>
+    public static async Task PinAsync(
+        Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
+        CancellationToken ct)
+    {
+        var when = ImageFlags.WhenToResolve(run);
+        foreach (var member in spec.PodContainers())
+        {
+            // The view has no placement, so the task's platforms stay those of the main image.
+            var view = new ServiceSpecDto
+            {
+                Labels = member.Options, TaskTemplate = new TaskSpecDto { ContainerSpec = member.ContainerSpec },
+            };
+            var (container, old) = (view.Container(), before.GetValueOrDefault(member.Name!));
+            var isNamed = container.Image != old;
+            var isOther = old is null || ImageChoice.Tagged(container.Image) != ImageChoice.Tagged(old);
+            if (when == ImageFlags.Changed && !isOther)
+                container.Image = old;
+            var resolves = when switch
+            {
+                null => isNamed && await ImageChoice.CanResolveAsync(run, view, ct),
+                ImageFlags.Always => true,
+                ImageFlags.Changed => isOther,
+                _ => false,
+            };
+            var ownAuth = RegistryOf(container.Image) == RegistryOf(spec.Container().Image) ? auth : null;
+            if (resolves)
+                await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isOther ? null : old, ct);
+        }
+    }
+
+    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
+}
