@@ -36,7 +36,7 @@ export function containerSelect(members, value, choose, offersAll = false) {
 function stateOf(status) {
     if (status.State === 'running') return status.Ready ? sign('running', 'running') : sign('starting', 'not ready');
     if (status.State !== 'exited') return sign('waiting', status.State);
-    return sign(status.ExitCode ? 'failed' : 'stopped', `exited (${status.ExitCode ?? 'unknown'})`);
+    return sign(status.ExitCode ? 'failed' : 'ended', `exited (${status.ExitCode ?? 'unknown'})`);
 }
 
 /**

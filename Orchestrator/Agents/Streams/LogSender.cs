@@ -12,7 +12,8 @@ namespace Orchestrator.Agents.Streams;
 internal static class LogSender
 {
     /// <summary>Lines of each task that wait at most; then its stream at the runtime waits.</summary>
-    private const int MaxWaiting = 64;
+    public const int MaxWaiting = 64;
+
     private const int PieceBytes = 32 * 1024;
 
     /// <summary>For a runtime that is slow with one task's log.</summary>
@@ -32,9 +33,7 @@ internal static class LogSender
         Channel<LogLine>[] logs = [.. request.Tasks.Select(_ => Channel.CreateBounded<LogLine>(MaxWaiting))];
         var reading = Task.WhenAll(request.Tasks.Zip(
             logs, (task, log) => log.Writer.EndWithAsync(read(task, log.Writer, life.Token))));
-        var follow = request.Options.Follow;
-        var merge = new TimeMerge<LogLine>(
-            line => line.Timestamp, follow ? FollowPatience : Patience, follow ? clock.GetUtcNow() : null, clock);
+        var merge = Merge(request.Options.Follow, clock);
         try
         {
             await WriteAsync(stream, merge.ReadAsync([.. logs.Select(log => log.Reader)], life.Token), life);
@@ -45,6 +44,9 @@ internal static class LogSender
         }
         await FrameStream.WriteFrameAsync<LogMessage>(stream, new LogEnd(), ct);
     }
+
+    public static TimeMerge<LogLine> Merge(bool follow, TimeProvider clock) =>
+        new(line => line.Timestamp, follow ? FollowPatience : Patience, follow ? clock.GetUtcNow() : null, clock);
 
     /// <param name="life">of all that reads: it ends with this</param>
     private static async Task WriteAsync(Stream stream, IAsyncEnumerable<LogLine> lines, CancellationTokenSource life)

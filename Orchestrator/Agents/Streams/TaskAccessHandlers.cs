@@ -1,3 +1,4 @@
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Access;
@@ -9,6 +10,8 @@ namespace Orchestrator.Agents.Streams;
 /// <summary>Serves commands, copies and forwarded connections for the tasks of this node.</summary>
 internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners)
 {
+    private readonly ContainerLookup _containers = new(agent, runners);
+
     private readonly ITaskAccess? _access = agent.Runtime switch
     {
         DockerRuntime docker => new DockerTaskAccess(docker.Client, agent.Clock),
@@ -19,10 +22,10 @@ internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners
     public StreamHandler? For(StreamRequest request) => _access is not { } access ? null : request switch
     {
         ExecStreamRequest exec => InTask(
-            exec.TaskId, (container, client, ct) => access.ExecAsync(container, exec, client, ct)),
+            exec.TaskId, exec.Container, (container, client, ct) => access.ExecAsync(container, exec, client, ct)),
         CopyStreamRequest copy => InTask(
-            copy.TaskId, (container, client, ct) => access.CopyAsync(container, copy, client, ct)),
-        PortStreamRequest port => InTask(port.TaskId, async (container, client, ct) =>
+            copy.TaskId, copy.Container, (container, client, ct) => access.CopyAsync(container, copy, client, ct)),
+        PortStreamRequest port => InTask(port.TaskId, "", async (container, client, ct) =>
         {
             var pid = await access.FindProcessAsync(container, ct);
             await AccessSession.ServeAsync(
@@ -33,13 +36,14 @@ internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners
     };
 
     private StreamHandler InTask(
-        TaskId task, Func<string, Stream, CancellationToken, Task> serve) => async (client, ct) =>
+        TaskId task, string name, Func<string, Stream, CancellationToken, Task> serve) => async (client, ct) =>
     {
         try
         {
-            await (runners.Find(task)?.View.Task.ContainerId is { Length: > 0 } container
+            await (_containers.FindId(task, name) is { } container
                 ? serve(container, client, ct)
-                : throw new RuntimeException(RuntimeFailure.NotFound, "the task is not running"));
+                : throw new RuntimeException(
+                    RuntimeFailure.NotFound, $"{(name.Length > 0 ? $"container {name}" : "the task")} is not running"));
         }
         catch (RuntimeException e)
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Serialization;
 
@@ -9,23 +10,51 @@ namespace Orchestrator.Agents.Streams;
 /// <summary>Reads the log of one task; where it cannot, one line says why.</summary>
 internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
 {
-    public async Task ReadAsync(TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    private readonly MemberLogReader _members = new(agent, runners);
+
+    public Task ReadAsync(TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        var members = options.SelectsContainers
+            ? runners.Find(task)?.View.Task.Assignment.Template.PodContainers().Select(one => one.Name).ToList() ?? []
+            : [];
+        return options.AllContainers && members.Count > 0
+            ? ReadAllAsync(task, [.. members, ""], options, output, ct)
+            : ReadOneAsync(task, members.Contains(options.Container) ? options.Container : "", options, output, ct);
+    }
+
+    private async Task ReadAllAsync(
+        TaskId task, string[] names, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Channel<LogLine>[] logs = [.. names.Select(_ => Channel.CreateBounded<LogLine>(LogSender.MaxWaiting))];
+        var reading = Task.WhenAll(names.Zip(
+            logs, (name, log) => log.Writer.EndWithAsync(ReadOneAsync(task, name, options, log.Writer, life.Token))));
+        try
+        {
+            var merge = LogSender.Merge(options.Follow, agent.Clock);
+            await foreach (var line in merge.ReadAsync([.. logs.Select(log => log.Reader)], life.Token))
+                await output.WriteAsync(line, ct);
+        }
+        finally
+        {
+            await life.CancelAsync();
+            await reading;
+        }
+    }
+
+    /// <param name="name">empty for the main container</param>
+    private async Task ReadOneAsync(
+        TaskId task, string name, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
         try
         {
             if (options.Use)
-            {
                 await WriteUseAsync(task, output, ct);
-                return;
-            }
-            var container = await FindAsync(task, options.Follow, ct);
-            if (container is null)
-            {
-                await output.WriteAsync(Explanation(task, "the task has no container on this node", agent.Now), ct);
-                return;
-            }
-            await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
-                await output.WriteAsync(line, ct);
+            else if (!await (name.Length > 0
+                    ? _members.ReadAsync(task, name, options, output, ct)
+                    : ReadMainAsync(task, options, output, ct))
+                && Absence(task, name, options) is { } reason)
+                await output.WriteAsync(Explanation(task, reason, agent.Now), ct);
         }
         catch (RuntimeException e)
         {
@@ -40,9 +69,9 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     /// <returns>null when the task has no container</returns>
     public async Task<TaskStats?> ReadStatsAsync(TaskId task, CancellationToken ct)
     {
-        if (runners.Find(task)?.View.Task.ContainerId is not { Length: > 0 } container)
+        if (runners.Find(task)?.View.Task is not { ContainerId: { Length: > 0 } container } record)
             return null;
-        var stats = await agent.Runtime.StatsAsync(container, ct);
+        var stats = await PodUsage.ReadAsync(agent.Runtime, container, record.Status.Containers, ct);
         return new TaskStats { TaskId = task, ReadAt = agent.Now, Stats = stats };
     }
 
@@ -55,6 +84,24 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         await output.WriteAsync(
             new LogLine { TaskId = task, Stream = LogStream.Stdout, Timestamp = reading.ReadAt, Text = text }, ct);
     }
+
+    /// <returns>false if the container was never created</returns>
+    private async Task<bool> ReadMainAsync(
+        TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        if (await FindAsync(task, options.Follow, ct) is not { } container)
+            return false;
+        await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
+            await output.WriteAsync(line, ct);
+        return true;
+    }
+
+    /// <returns>null if a missing container is no gap: a pod's containers are created one after the other</returns>
+    private string? Absence(TaskId task, string name, LogOptions options) =>
+        runners.Find(task)?.View.Task.Assignment.Template.Pod is null ? "the task has no container on this node"
+        : options.AllContainers ? null
+        : name.Length > 0 ? $"container {name} has not started"
+        : "its main container has not started: use --all-containers to see the others";
 
     private async Task<ContainerObservation?> FindAsync(TaskId task, bool waits, CancellationToken ct)
     {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Specs;
 
@@ -95,8 +96,21 @@ internal static class PodFlags
                     $"before={before}: there is no other init container or sidecar of that name"),
                 member);
         }
-        if (added.Count > 0)
-            spec.Task().Pod = new PodDto { Containers = all };
+        if (added.Count == 0)
+            return;
+        spec.Task().Pod = new PodDto { Containers = all };
+        ShareScratchOptions(spec);
+    }
+
+    /// <summary>The API requires the same options in each mount of a scratch volume; users write them once.</summary>
+    private static void ShareScratchOptions(ServiceSpecDto spec)
+    {
+        var mounts = spec.PodContainers().Select(member => member.ContainerSpec).Prepend(spec.Container())
+            .SelectMany(container => container?.Mounts ?? [])
+            .Where(mount => mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver);
+        foreach (var drivers in mounts.GroupBy(mount => mount.Source, mount => mount.VolumeOptions!.DriverConfig!))
+            foreach (var driver in drivers)
+                driver.Options ??= drivers.FirstOrDefault(other => other.Options is not null)?.Options;
     }
 
     /// <summary>A replacement keeps its position. A new init container follows the last one.</summary>

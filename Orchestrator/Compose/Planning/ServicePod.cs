@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Compose.Reading;
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Compose.Planning;
 
@@ -72,6 +73,8 @@ internal static class ServicePod
         if (ServiceBuild.Of(service, container.Image, stack) is { } build && build.Image != builtImage)
             service.Error(ServiceBuild.Key, $"only the image of {member.Owner} can be built: use that image, or build "
                 + "this one with docker and send it with swarmnet image push");
+        if (member.Kind == PodContainerDto.Init)
+            RefuseKeysOfRunning(service, container);
         options = options.SetItems(labels);
         var planned = new PodContainerDto
         {
@@ -99,6 +102,15 @@ internal static class ServicePod
             service.Error("restart", Misplaced(member));
     }
 
+    private static void RefuseKeysOfRunning(Section init, ContainerSpecDto container)
+    {
+        const string Problem = "does not apply to an init container: remove it, or use kind: sidecar";
+        if (container.Healthcheck?.Test is [not "NONE", ..])
+            init.Error("healthcheck", Problem);
+        if (init.Has("pre_stop"))
+            init.Error("pre_stop", Problem);
+    }
+
     private static string Misplaced(PodMember member) =>
         $"applies to the whole task, not to one of its containers: set it in service {member.Owner}";
 }
@@ -108,6 +120,8 @@ internal static class ServicePod
 /// <param name="Name">of the container</param>
 internal sealed record PodMember(string Key, Section Service, string Owner, string Kind, string Name)
 {
+    private const int MaxNameLength = 63;
+
     /// <returns>null for an ordinary service</returns>
     public static PodMember? Read(string key, Section service)
     {
@@ -115,9 +129,13 @@ internal sealed record PodMember(string Key, Section Service, string Owner, stri
             return null;
         var member = new PodMember(
             key, service, pod.Text("of") ?? "", pod.Word("kind", PodContainerDto.Init, PodContainerDto.Sidecar) ?? "",
-            pod.Text("name") ?? key);
+            pod.Text("name") ?? key.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));
         if (member.Owner.Length == 0 || !pod.Has("kind"))
             pod.Error("of and kind are required, as in { of: web, kind: sidecar }");
+        if (member.Name is [] or ['-', ..] or [.., '-'] or { Length: > MaxNameLength } or PodNames.Main
+            || !member.Name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
+            pod.Error("name", $"\"{Shown.Short(member.Name)}\" is not a valid container name: use at most "
+                + $"{MaxNameLength} lower-case letters, digits and inner hyphens, and not \"{PodNames.Main}\"");
         pod.Close();
         return member;
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives.Archives;
 
@@ -41,9 +42,26 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
                 ProcessVolumes.CreateData(plan.Source);
             else
                 volumes.Create(plan.Volume, plan.VolumeId);
-            if (account is not null && !plan.ReadOnly && IsUnclaimed(plan, isInUse))
-                TaskFolder.Give(plan.Source, account.User, account.Group, File.GetUnixFileMode(plan.Source));
+            if (plan.ReadOnly)
+                continue;
+            if (ContainerOptions.IsWorldWritable(mount) && VolumeOwnership.IsNew(plan.Source))
+                VolumeOwnership.MakeWorldWritable(plan.Source);
+            var group = task.Privileges.FsGroup;
+            if (account is not null && IsUnclaimed(plan, isInUse))
+                TaskFolder.Give(
+                    plan.Source, account.User, (uint?)group ?? account.Group, File.GetUnixFileMode(plan.Source));
+            if (group is not null)
+                VolumeOwnership.GiveToGroup(plan.Source, mount.Source, group.Value, CancellationToken.None);
         }
+    }
+
+    /// <summary>The slow part of <see cref="Create"/>, which can run while other tasks are prepared.</summary>
+    internal async Task GiveExistingToGroupAsync(RuntimeTask task, CancellationToken ct)
+    {
+        if (task.Privileges.FsGroup is not { } group)
+            return;
+        foreach (var plan in Plan(task).Where(plan => !plan.ReadOnly && volumes.Find(plan.Volume) is not null))
+            await VolumeOwnership.GiveToGroupAsync(plan.Source, EngineNames.Plain(plan.Volume), group, ct);
     }
 
     /// <summary>A user who has data in the volume, or is about to write some, keeps it.</summary>

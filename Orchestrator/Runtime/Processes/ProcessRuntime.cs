@@ -52,6 +52,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         Invariant.Require(task.ClusterId == _options.ClusterId, "tasks come from this node's cluster");
         var id = task.TaskId.Value;
+        await _mounts.GiveExistingToGroupAsync(task, ct);
 
         // One at a time: two tasks must not be promised the same port.
         await _planning.WaitAsync(ct);

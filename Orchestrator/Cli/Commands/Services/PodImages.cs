@@ -12,7 +12,7 @@ internal static class PodImages
         (spec?.PodContainers() ?? []).ToDictionary(one => one.Name!, one => one.ContainerSpec?.Image);
 
     /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
-    /// <param name="auth">for the main image's registry</param>
+    /// <param name="auth">used only for the images of its own registry</param>
     public static async Task PinAsync(
         Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
         CancellationToken ct)
@@ -37,11 +37,9 @@ internal static class PodImages
                 ImageFlags.Changed => isOther,
                 _ => false,
             };
-            var ownAuth = RegistryOf(container.Image) == RegistryOf(spec.Container().Image) ? auth : null;
+            var ownAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] own ? own : null;
             if (resolves)
                 await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isOther ? null : old, ct);
         }
     }
-
-    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
 }

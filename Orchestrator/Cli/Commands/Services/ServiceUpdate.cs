@@ -46,10 +46,11 @@ internal static class ServiceUpdate
             var image = service.Spec.Container().Image ?? "";
             var podImages = PodImages.Of(service.Spec);
             await SpecBuilder.UpdateAsync(run, service.Spec, ct);
-            if (!service.Spec.PodContainers().Any(member => member.Name == run.Text(PodFlags.Container)))
+            var member = service.Spec.PodContainers().FirstOrDefault(one => one.Name == run.Text(PodFlags.Container));
+            if (member is null)
                 auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
             else if (run.IsOn(ImageFlags.WithAuth))
-                auth = await ImageChoice.CredentialsAsync(run, image, ct);
+                auth = await ImageChoice.CredentialsAsync(run, member.ContainerSpec?.Image, ct);
             await PodImages.PinAsync(run, service.Spec, podImages, auth, ct);
             if (run.IsOn("--dry-run"))
             {

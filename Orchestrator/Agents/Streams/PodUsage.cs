@@ -1,0 +1,45 @@
+using Orchestrator.Model;
+using Orchestrator.Runtime;
+
+namespace Orchestrator.Agents.Streams;
+
+/// <summary>Measures a task as the sum of its running containers.</summary>
+internal static class PodUsage
+{
+    /// <exception cref="RuntimeException">the main container cannot be measured</exception>
+    public static async Task<ContainerStats> ReadAsync(
+        IContainerRuntime runtime, string main, ImmutableArray<PodContainerStatus> members, CancellationToken ct)
+    {
+        var total = await runtime.StatsAsync(main, ct);
+        if (members.IsEmpty)
+            return total;
+        total = total with { Containers = [ShareOf("", total)] };
+        foreach (var member in members.Where(member => member.State == PodContainerState.Running))
+            try
+            {
+                total = Add(total, member.Name, await runtime.StatsAsync(member.ContainerId, ct));
+            }
+            catch (RuntimeException)
+            {
+                // It has just exited.
+            }
+        return total;
+    }
+
+    /// <summary>The containers share one network, so its counters are taken once.</summary>
+    private static ContainerStats Add(ContainerStats total, string name, ContainerStats part) => total with
+    {
+        CpuNanoseconds = total.CpuNanoseconds + part.CpuNanoseconds,
+        MemoryBytes = total.MemoryBytes + part.MemoryBytes,
+        Pids = total.Pids + part.Pids,
+        Disk = (total.Disk, part.Disk) is ({ } a, { } b) ? new(a.In + b.In, a.Out + b.Out) : total.Disk ?? part.Disk,
+        Network = total.Network ?? part.Network,
+        Containers = total.Containers.Add(ShareOf(name, part)),
+    };
+
+    private static ContainerShare ShareOf(string name, ContainerStats stats) => new()
+    {
+        Name = name, CpuNanoseconds = stats.CpuNanoseconds, MemoryBytes = stats.MemoryBytes, Pids = stats.Pids,
+        Disk = stats.Disk,
+    };
+}
