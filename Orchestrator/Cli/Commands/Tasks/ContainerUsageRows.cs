@@ -9,7 +9,7 @@ internal static class ContainerUsageRows
     /// <param name="only">a container name; null for all</param>
     public static UsageDto Of(UsageDto usage, string? only)
     {
-        var all = usage.Tasks.SelectMany(task => task.Containers ?? [Main(task)], (task, one) => (task, one)).ToList();
+        var all = usage.Tasks.SelectMany(task => task.Containers ?? [Only(task)], (task, one) => (task, one)).ToList();
         if (only is not null && all.Count > 0 && all.TrueForAll(row => row.one.Name != only))
             throw new CliException(
                 ExitCode.NotFound, $"no running task has a container {only}", null,
@@ -27,6 +27,6 @@ internal static class ContainerUsageRows
         };
     }
 
-    private static ContainerUsageDto Main(TaskUsageDto task) =>
+    private static ContainerUsageDto Only(TaskUsageDto task) =>
         new() { Name = PodNames.Main, Reserved = task.Reserved, Limit = task.Limit, Use = task.Use };
 }
