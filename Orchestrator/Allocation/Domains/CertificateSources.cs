@@ -11,9 +11,8 @@ internal static class CertificateSources
         Of(state, service.Spec, host);
 
     public static CertificateSource Of(StateSnapshot state, ServiceSpec spec, string host) =>
-        GatewayOptions.Tls.Of(spec) switch
+        (host == DomainName.Any ? TlsMode.Off : GatewayOptions.Tls.Of(spec)) switch
         {
-            _ when host == DomainName.Any => CertificateSource.None,
             TlsMode.Off => CertificateSource.None,
             TlsMode.Internal => CertificateSource.Internal,
             TlsMode.Acme => CertificateSource.Acme,
