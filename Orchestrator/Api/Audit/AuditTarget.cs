@@ -63,6 +63,7 @@ internal sealed class AuditTarget(Action<AuditTarget> record)
     {
         Service service => service.Spec.Name,
         SwarmNetwork network => network.Spec.Name,
+        ServiceNameRecord name => name.Spec.Name,
         TaskFile file => file.Name,
         Volume volume => volume.Name,
         Node node => node.Description.Hostname,

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Orchestrator.Api.Contracts;
 
 /// <summary>A DNS name with its own address and port map, which leads to the tasks of one or more services.</summary>
@@ -29,7 +31,7 @@ public sealed record ServiceNameSpecDto
     /// <summary>Each client address stays with one task.</summary>
     public bool BySource { get; set; }
 
-    /// <summary>A host name outside the cluster for which it is a CNAME; excludes services.</summary>
+    /// <summary>A host name for which it is a CNAME; excludes services.</summary>
     public string? ExternalName { get; set; }
 }
 
@@ -43,5 +45,42 @@ public sealed record ServiceNamePortDto
 
     public uint Port { get; set; }
 
+    /// <summary>By default <see cref="Port"/>.</summary>
     public uint TargetPort { get; set; }
+}
+
+public sealed record ServiceNameDto
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public ObjectVersionDto Version { get; set; } = new();
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    public DateTimeOffset UpdatedAt { get; set; }
+
+    public string Namespace { get; set; } = "";
+
+    /// <summary>With its defaults filled in, and the network by name.</summary>
+    public ServiceNameSpecDto Spec { get; set; } = new();
+
+    /// <summary><c>DNSNAME.NAMESPACE.svc.cluster.local</c></summary>
+    public string FullName { get; set; } = "";
+
+    /// <summary>The virtual addresses; none for a headless or external name.</summary>
+    public IReadOnlyList<string> Addresses { get; set; } = [];
+
+    public int ReadyTasks { get; set; }
+
+    /// <summary>Listed services that get no traffic, and other likely mistakes.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+}
+
+[JsonSerializable(typeof(ServiceNameSpecDto))]
+[JsonSerializable(typeof(ServiceNameDto))]
+[JsonSerializable(typeof(IReadOnlyList<ServiceNameDto>))]
+public sealed partial class ServiceNameJson : JsonSerializerContext
+{
+    public static ServiceNameJson Wire { get; } = new(WireJson.CopyOptions());
 }

@@ -53,6 +53,10 @@ internal static class NetworkSharing
                 throw ApiException.Conflict(
                     $"network {network.Spec.Name} is in use by service {user.Name} of namespace "
                     + $"{Namespaces.FromStored(space)}: detach it, and wait for its tasks to stop", ErrorCodes.InUse);
+            if (users.Names is [var name, ..])
+                throw ApiException.Conflict(
+                    $"network {network.Spec.Name} is in use by service name {name.Spec.Name} of namespace "
+                    + $"{Namespaces.FromStored(space)}: remove the name first", ErrorCodes.InUse);
             changes.AddRange(users.Tasks.Select(task => NetworkWrites.Detach(task, network.Id)));
         }
         return removed.Length == 0 ? [] : changes;

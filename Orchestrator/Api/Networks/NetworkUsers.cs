@@ -5,14 +5,17 @@ namespace Orchestrator.Api.Networks;
 
 /// <summary>Who has something on a network, and so keeps it.</summary>
 internal sealed record NetworkUsers(
-    ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers)
+    ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers,
+    ImmutableArray<ServiceNameRecord> Names)
 {
     /// <summary>In the order of their ids.</summary>
     public static NetworkUsers Of(StateSnapshot state, NetworkId network)
     {
         var keys = new SortedSet<string>(
             state.Claims.StartingWith(Claim.OnNetwork(network)).Select(claim => claim.Value), StringComparer.Ordinal);
-        return new NetworkUsers(Among(keys, state.Services), Among(keys, state.Tasks), Among(keys, state.Containers));
+        return new NetworkUsers(
+            Among(keys, state.Services), Among(keys, state.Tasks), Among(keys, state.Containers),
+            Among(keys, state.All(StoredKinds.ServiceNames)));
     }
 
     public static bool Any(StateSnapshot state, NetworkId network) =>

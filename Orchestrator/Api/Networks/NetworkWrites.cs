@@ -96,7 +96,7 @@ internal static class NetworkWrites
     private static bool IsStopping(StateSnapshot state, NetworkId network)
     {
         var users = NetworkUsers.Of(state, network);
-        return users is { Services.IsEmpty: true, Containers.IsEmpty: true }
+        return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
             && users.Tasks.All(task => IsLeaving(state, task)) && users.Tasks.Any(task => !IsLost(state, task));
     }
 
@@ -127,6 +127,7 @@ internal static class NetworkWrites
         string[] inUse =
         [
             .. users.Services.Select(service => $"service {Name(service)}"),
+            .. users.Names.Select(name => $"service name {name.Spec.Name}"),
             .. users.Containers.Select(one => $"a container on node {NodeName(state, one.NodeId)}"),
             .. users.Services.IsEmpty
                 ? users.Tasks.Except(lost).Select(
@@ -147,7 +148,8 @@ internal static class NetworkWrites
             .Concat(state.Services.Values.Select(service => service.Spec).Where(spec => network.Spec.Ingress
                 && state.NetworksOf(spec).Any(used => used.Id == network.Id)))
             .Concat(users.Services.Select(service => service.Spec))
-            .Any(spec => spec.Namespace != network.Namespace);
+            .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))
+            .Any(space => space != network.Namespace);
     }
 
     private static string Name(Service service) => $"{service.Spec.Name} ({service.Id})";

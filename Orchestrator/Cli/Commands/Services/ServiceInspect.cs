@@ -1,4 +1,6 @@
+using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Networks;
+using Orchestrator.Cli.Commands.ServiceNames;
 
 namespace Orchestrator.Cli.Commands.Services;
 
@@ -18,6 +20,7 @@ internal static class ServiceInspect
     private static Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var networks = new Dictionary<string, string>(StringComparer.Ordinal);
+        IReadOnlyList<ServiceNameDto> names = [];
         return InspectRun.ShowAsync(
             run,
             async name =>
@@ -28,10 +31,19 @@ internal static class ServiceInspect
                 var hasNetworks = json["Endpoint"]?["VirtualIPs"] is not null
                     || json["Spec"]?["TaskTemplate"]?["Networks"] is not null;
                 if (run.IsOn("--pretty") && hasNetworks && networks.Count == 0)
+                {
                     foreach (var network in await run.Api.ListNetworksAsync(null, ct))
                         networks[network.Id] = network.Name;
+                    names = await run.Api.ListVisibleServiceNamesAsync(null, ct);
+                }
                 return document;
             },
-            service => PrettyService.Write(run.Out, service, id => networks.GetValueOrDefault(id, id), run.Now));
+            service =>
+            {
+                PrettyService.Write(run.Out, service, id => networks.GetValueOrDefault(id, id), run.Now);
+                new PrettyText(run.Out).List("Service Names", names
+                    .Where(name => name.Spec.Services!.Contains(service.Spec.Name, StringComparer.OrdinalIgnoreCase))
+                    .Select(ServiceNameCommands.Summary));
+            });
     }
 }
