@@ -95,6 +95,28 @@ internal sealed class DnsLabTests
             "one address", () => LookupAsync(_task, "far"), seen => seen.Split("Name:") is [_, var one] && one.Contains(address));
     }
 
+    [Test]
+    public async Task Ordered_replicas_have_full_names_and_a_service_name_maps_their_port()
+    {
+        await SwarmnetAsync("service-name create peers --network net --service db --headless --publish-not-ready");
+        await SwarmnetAsync("service-name create shop --network net --service db --port 8000:80");
+        await SwarmnetAsync("service create --quiet --no-resolve-image --name db --network net --replicas 2 --ordered "
+            + "--subdomain peers --hostname db-{{.Task.Ordinal}} --constraint node.hostname==host1 " + Image);
+        var first = await DockerAsync(1, "ps -q -f name=^db.1");
+        Assert.That((await ShellAsync(1, first, "hostname -f")).Trim(), Is.EqualTo("db-0.peers.default.svc.cluster.local"));
+        await ReachesAsync(1, first, "db-1.peers.default.svc.cluster.local", "db-1");
+        await ReachesAsync(1, first, "shop.default:8000", "db-0");
+        await ReachesAsync(1, _task, "shop:8000", "db-1");
+
+        // The kernel limits the length of a domain name.
+        var subdomain = new string('s', 60);
+        await SwarmnetAsync($"service create --quiet --no-resolve-image --name long --network net --subdomain {subdomain} "
+            + "--hostname long --constraint node.hostname==host1 " + Image);
+        Assert.That(
+            (await ShellAsync(1, await DockerAsync(1, "ps -q -f name=^long"), "hostname -f")).Trim(),
+            Is.EqualTo($"long.{subdomain}.default.svc.cluster.local"));
+    }
+
     private Task<string> FarAddressAsync() => DockerAsync(2, "inspect -f {{.NetworkSettings.Networks.net.IPAddress}} far");
 
     private Task<string> LookupAsync(string container, string name) =>

@@ -10,6 +10,7 @@ internal static class DnsMessages
     internal const int A = 1;
     internal const int Pointer = 12;
     internal const int Aaaa = 28;
+    internal const int Srv = 33;
     internal const int Any = 255;
 
     internal static byte[] Ask(string name, int type, int? room = null, int id = 0x1234, int flags = 0x0100)
@@ -69,6 +70,37 @@ internal static class DnsMessages
         {
             IsCut = (reply[2] & 2) != 0, IsExtended = extension,
         };
+    }
+
+    /// <summary>The answers as text: <c>[OWNER ]DATA</c>, with the owner only if it is not the question's name.</summary>
+    internal static string[] Answers(byte[] reply)
+    {
+        var at = 12;
+        NameAt(reply, ref at);
+        at += 4;
+        var answers = new string[Number(reply, 6)];
+        for (var i = 0; i < answers.Length; i++)
+        {
+            var isSame = Number(reply, at) == 0xc00c;
+            var owner = isSame ? "" : NameAt(reply, ref at) + " ";
+            at += isSame ? 2 : 0;
+            var (type, start) = (Number(reply, at), at + 10);
+            at = start + Number(reply, at + 8);
+            var name = type == Srv ? start + 6 : start;
+            answers[i] = owner + (type is A or Aaaa ? $"{new IPAddress(reply[start..at])}"
+                : type == Srv ? $"{NameAt(reply, ref name)}:{Number(reply, start + 4)}"
+                : NameAt(reply, ref name));
+        }
+        return answers;
+    }
+
+    private static string NameAt(byte[] bytes, ref int at)
+    {
+        var labels = new List<string>();
+        for (; bytes[at] > 0; at += bytes[at] + 1)
+            labels.Add(Encoding.UTF8.GetString(bytes, at + 1, bytes[at]));
+        at++;
+        return string.Join('.', labels);
     }
 
     private static int Number(byte[] bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(at));

@@ -191,6 +191,29 @@ internal sealed class ProxyRouterTests
         Assert.That(error!.SocketErrorCode, Is.EqualTo(SocketError.ConnectionRefused));
     }
 
+    [Test]
+    public async Task A_service_name_leads_through_the_mesh_and_its_allow_list()
+    {
+        await using var lab = await CreateAsync(1);
+        lab.AddService("app", RouterLab.Network);
+        lab.Names["shop"] = ServiceNameRouterTests.Name(["web"], new MappedPort { Port = 81, TargetPort = HttpBackend.Port });
+        await using var backend = await Backend.StartAsync(lab, 1);
+        var caller = (await lab.StartAsync(1, "app", RouterLab.Network)).Space;
+        var address = lab.Names["shop"].Address!;
+        foreach (var text in new[] { address.Address, address.Address6 })
+            Assert.That((await caller.WaitProxiedAsync(text, "http://shop:81/")).Headers["x-swarmnet-caller"], Is.EqualTo("app"));
+
+        foreach (var (port, status) in new[] { (81, HttpStatusCode.Forbidden), (HttpBackend.Port, HttpStatusCode.OK) })
+        {
+            var policy = new NetworkPolicy { RestrictsCallers = true, AllowFrom = [new AllowedCaller { Service = new("app"), Port = port }] };
+            lab.Services["web"] = lab.Services["web"] with { Policy = policy };
+            await lab.TellAsync();
+            using var client = caller.ClientOf(address.Address);
+            using var response = await client.GetAsync(new Uri("http://shop:81/ok"));
+            Assert.That(response.StatusCode, Is.EqualTo(status));
+        }
+    }
+
     /// <param name="proxy">a shell command to run instead of the proxy</param>
     private static async Task<RouterLab> CreateAsync(int hosts, string? proxy = null)
     {

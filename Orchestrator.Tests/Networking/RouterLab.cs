@@ -38,6 +38,8 @@ internal sealed class RouterLab : IAsyncDisposable
 
     internal Dictionary<string, RoutedService> Services { get; } = [];
 
+    internal Dictionary<string, RoutedName> Names { get; } = [];
+
     /// <summary>A shell command that runs in each new task's namespace before the task joins its networks.</summary>
     internal string? TaskSetup { get; set; }
 
@@ -102,6 +104,7 @@ internal sealed class RouterLab : IAsyncDisposable
         ],
         Networks = [.. Networks.Values],
         Services = [.. Services.Values],
+        Names = [.. Names.Values],
         Tasks = [.. _tasks.Select(task => task.Row)],
     };
 

@@ -16,6 +16,7 @@ internal static class LifecycleSettings
             "mode" => spec with { Mode = spec.Mode with { Kind = KindOf(value) } },
             "completions" => spec with { Mode = spec.Mode with { TotalCompletions = Count(value) } },
             "concurrent" => spec with { Mode = spec.Mode with { MaxConcurrent = Count(value) } },
+            "hostname" => spec with { Template = spec.Template with { Container = spec.Template.Container with { Hostname = value } } },
             "force" => spec with { Template = spec.Template with { ForceUpdate = Count(value) } },
             "only" => spec with { Template = spec.Template with { Placement = new Placement { Constraints = [value] } } },
             "restart" => With(spec, policy => policy with { Condition = Enum.Parse<RestartCondition>(value, ignoreCase: true) }),

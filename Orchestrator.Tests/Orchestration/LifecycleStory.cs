@@ -14,13 +14,14 @@ namespace Orchestrator.Tests.Orchestration;
 /// <list type="bullet">
 /// <item><c>node NAME label.zone=a availability=drain state=down …</c> adds a node or changes it; <c>leave NAME</c> removes it</item>
 /// <item><c>cluster label.NAME=VALUE …</c> changes its settings</item>
-/// <item><c>image NAME [prepares=3] [fails|completes|rejects]=AFTER [says="out of memory"] [stops=2]</c>: what its tasks do, in seconds</item>
+/// <item><c>image NAME [prepares=3] [fails|completes|rejects]=AFTER [says="out of memory"] [stops=2] [unready=true]</c>: what its tasks do, in seconds</item>
 /// <item><c>service NAME replicas=3 mode=global|job|global-job …</c>, <c>update NAME …</c>: see <see cref="LifecycleSettings"/>;
 /// <c>secret NAME</c> makes it, or its next version; <c>rollback NAME</c>, <c>promote NAME</c>, <c>abort NAME</c>, <c>remove NAME</c></item>
 /// <item><c>kill NAME.SLOT</c>: its process ends with an error</item>
 /// <item><c>fence NODE</c>: the node has stopped its exclusive tasks by itself, and says so</item>
 /// <item><c>leader</c>: another manager leads, and knows what is written only</item>
 /// <item><c>away SECONDS</c>: no manager leads, and time goes on; <c>run SECONDS</c>: all does what it does</item>
+/// <item><c>format NUMBER</c>: the managers are upgraded to that log format</item>
 /// <item><c>tasks NAME</c>: all that are known, the newest of a slot first</item>
 /// </list>
 /// </summary>
@@ -67,6 +68,7 @@ internal sealed class LifecycleStory
             case ["remove", var name]: _plane.Apply(Change.Delete(_plane.State.Service(Id(name))!)); break;
             case ["kill", var name]: Kill(name); break;
             case ["fence", var node]: Fence(new NodeId(node)); break;
+            case ["format", var format]: _plane.Propose(new Transaction { Format = int.Parse(format, CultureInfo.InvariantCulture) }); break;
             case ["leader"]: _plane.ChangeLeader(); break;
             case ["away", var seconds]: _plane.Advance(Seconds(seconds)); break;
             case ["run", var seconds]: Run(_plane.Now + Seconds(seconds)); break;
@@ -177,7 +179,7 @@ internal sealed class LifecycleStory
             _plane.Report(task, life.End == TaskState.Rejected ? TaskState.Rejected : TaskState.Ready,
                 life.End == TaskState.Rejected ? life.Problem : "");
         else if (task.Status.State == TaskState.Ready && task.Desired > TaskState.Ready)
-            _plane.Report(task, TaskState.Running);
+            _plane.Report(task, TaskState.Running, life.IsUnready ? "not ready" : "");
         else if (task.Status.State == TaskState.Running && life.Ends is not null)
             _plane.Report(task, life.End, life.Problem);
     }
@@ -237,8 +239,12 @@ internal sealed class LifecycleStory
         foreach (var task in _plane.State.TasksOf(id).Values.OrderBy(task => task.Run).ThenBy(NameOf, StringComparer.Ordinal)
             .ThenByDescending(task => task.Meta.CreatedAt))
             _output.Append($"  {NameOf(task)} {Restarts.DesiredOf(_plane.State, task).Word()}: {task.Status.State.Word()}")
-                .Append(task.Status.Error.Length > 0 ? $" ({task.Status.Error})\n" : "\n");
+                .Append(ProblemOf(task) is { Length: > 0 } problem ? $" ({problem})\n" : "\n");
     }
+
+    private string? ProblemOf(ServiceTask task) => task.Status.Error.Length == 0 && _plane.State.Service(task.ServiceId) is { } service
+        ? OrderedStart.ReasonToWait(_plane.State, service, task)
+        : task.Status.Error;
 
     private string NameOf(ServiceTask task) =>
         _plane.State.NameOf(task) + (task.Run > 0 ? $" of run {task.Run}" : "");
@@ -263,6 +269,9 @@ internal sealed record ImageLife
     /// <summary>How long it takes to stop.</summary>
     public TimeSpan Stops { get; init; }
 
+    /// <summary>It runs, but never passes its readiness probe.</summary>
+    public bool IsUnready { get; init; }
+
     public static ImageLife Apply(ImageLife life, (string Key, string Value) setting) => setting.Key switch
     {
         "prepares" => life with { Prepares = Seconds(setting.Value) },
@@ -270,6 +279,7 @@ internal sealed record ImageLife
         "fails" => life with { Ends = Seconds(setting.Value), End = TaskState.Failed, Problem = "exit 1" },
         "rejects" => life with { Prepares = Seconds(setting.Value), End = TaskState.Rejected, Problem = "no such image" },
         "says" => life with { Problem = setting.Value },
+        "unready" => life with { IsUnready = bool.Parse(setting.Value) },
         "stops" => life with { Stops = Seconds(setting.Value) },
         var other => throw new FormatException($"an image has no setting '{other}'"),
     };

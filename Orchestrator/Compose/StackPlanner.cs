@@ -42,13 +42,14 @@ public static class StackPlanner
         var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
         var stack = new Stack(root, input.Name, reading, services) { Builds = input.Builds };
         root.Close();
+        ImmutableArray<PlannedService> planned =
+            [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
         return new StackPlan
         {
             Name = input.Name,
-            Services =
-            [
-                .. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack)),
-            ],
+            Services = planned,
+            // Before the networks: a name may be the only user of one.
+            ServiceNames = StackServiceNames.Plan(root, stack, planned),
             Networks = stack.Networks.Used,
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,

@@ -24,8 +24,11 @@ internal static class NetworkDiff
             services.Add(new(service.Key, before.Service, after.Service));
             tasks.AddRange(MapDifference.Between(before.Tasks, after.Tasks));
         }
-        foreach (var container in ChangedContainers(told, now))
+        foreach (var container in Changed(told, now, static routes => routes.Containers))
             tasks.Add(new(container.Key, Seen(container.Before, told), Seen(container.After, now)));
+        var names = new Rows<RoutedName>();
+        foreach (var name in Changed(told, now, static routes => routes.Names))
+            names.Add(new(name.Key, Seen(name.Before, told), Seen(name.After, now)));
         var networks = new Rows<RoutedNetwork>();
         foreach (var network in told.Carried.Union(now.Carried))
             networks.Add(new(network.Value, RowOf(told, network), RowOf(now, network)));
@@ -49,6 +52,8 @@ internal static class NetworkDiff
             Proxy = ReferenceEquals(old.Settings, gateway.Settings) ? null : gateway.Settings ?? new ProxySettings(),
             Certificates = certificates.Put,
             GoneCertificates = [.. certificates.Gone.Select(certificate => certificate.Host)],
+            Names = names.Put,
+            GoneNames = [.. names.Gone.Select(name => name.Id)],
         };
     }
 
@@ -73,17 +78,22 @@ internal static class NetworkDiff
     }
 
     /// <summary>With the same networks only what has changed counts; else all may.</summary>
-    private static IEnumerable<MapChange<RoutedTask>> ChangedContainers(ToldRoutes told, ToldRoutes now)
+    private static IEnumerable<MapChange<T>> Changed<T>(
+        ToldRoutes told, ToldRoutes now, Func<Routes, SortedMap<T>> rows)
+        where T : class
     {
-        var (before, after) = (told.Routes.Containers, now.Routes.Containers);
+        var (before, after) = (rows(told.Routes), rows(now.Routes));
         return told.Carried.AsSpan().SequenceEqual(now.Carried.AsSpan())
             ? MapDifference.Between(before, after)
             : before.Keys.Union(after.Keys, StringComparer.Ordinal).Select(
-                key => new MapChange<RoutedTask>(key, before.GetValueOrDefault(key), after.GetValueOrDefault(key)));
+                key => new MapChange<T>(key, before.GetValueOrDefault(key), after.GetValueOrDefault(key)));
     }
 
     private static RoutedTask? Seen(RoutedTask? container, ToldRoutes view) =>
         container?.Addresses.Any(address => view.Carried.Contains(address.Network)) == true ? container : null;
+
+    private static RoutedName? Seen(RoutedName? name, ToldRoutes view) =>
+        name is not null && view.Carried.Contains(name.Spec.Network) ? name : null;
 
     private static RoutedNetwork? RowOf(ToldRoutes view, NetworkId network) =>
         view.Carried.Contains(network) ? view.Routes.Networks.GetValueOrDefault(network.Value) : null;

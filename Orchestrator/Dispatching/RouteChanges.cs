@@ -24,6 +24,8 @@ internal sealed class RouteChanges
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         foreach (var container in MapDifference.Between(before.Containers, after.Containers))
             _containers.Add(container.Key);
+        var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
+        Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))
             Look(network);
         foreach (var node in MapDifference.Between(before.Nodes, after.Nodes))
@@ -39,6 +41,9 @@ internal sealed class RouteChanges
     public IReadOnlyCollection<string> Services => _services;
 
     public IReadOnlyCollection<string> Containers => _containers;
+
+    /// <summary>Ids of service names.</summary>
+    public IReadOnlyCollection<string> Names { get; }
 
     /// <summary>Nodes whose tasks may be on other networks than before.</summary>
     public IReadOnlyCollection<string> Hosts => _hosts;

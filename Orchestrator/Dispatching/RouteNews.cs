@@ -17,7 +17,7 @@ internal sealed class RouteNews
         // Containers are on attachable networks, which every node knows.
         _isForAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
             || !ReferenceEquals(old.Networks, now.Networks) || !ReferenceEquals(old.Containers, now.Containers)
-            || !ReferenceEquals(old.Gateway, now.Gateway);
+            || !ReferenceEquals(old.Gateway, now.Gateway) || !ReferenceEquals(old.Names, now.Names);
         _services =
         [
             .. MapDifference.Between(old.Services, now.Services)

@@ -54,6 +54,8 @@ internal sealed record RouteTable
             Gateway = Routes.Gateway.After(state, Routes.Services, services),
             Containers = Put(Routes.Containers, changes.Containers, id => RowOf(
                 state, state.Containers.GetValueOrDefault(id))),
+            Names = Put(Routes.Names, changes.Names, id => ServiceNameRoutes.RowOf(
+                state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
         var isSame = routes.AreSameAs(Routes);
         return new RouteTable

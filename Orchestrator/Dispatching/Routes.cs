@@ -27,6 +27,8 @@ internal sealed record Routes
     /// <summary>Containers that are no tasks.</summary>
     public SortedMap<RoutedTask> Containers { get; init; } = SortedMap<RoutedTask>.Empty;
 
+    public SortedMap<RoutedName> Names { get; init; } = SortedMap<RoutedName>.Empty;
+
     public GatewayRoutes Gateway { get; init; } = GatewayRoutes.None;
 
     /// <summary>Services that every node with tasks on the network is told of.</summary>
@@ -36,5 +38,5 @@ internal sealed record Routes
     public bool AreSameAs(Routes other) =>
         DataPort == other.DataPort && ReferenceEquals(Nodes, other.Nodes) && ReferenceEquals(Networks, other.Networks)
         && ReferenceEquals(Services, other.Services) && ReferenceEquals(Containers, other.Containers)
-        && ReferenceEquals(Gateway, other.Gateway);
+        && ReferenceEquals(Gateway, other.Gateway) && ReferenceEquals(Names, other.Names);
 }

@@ -91,6 +91,7 @@ internal sealed record ServiceRoutes
                 Node = node.Number,
                 Addresses = DefaultRouteFirst(state, task),
                 Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
+                Subdomain = IdentityOptions.Subdomain.Of(state.SpecOf(task)),
                 IsWanted = IsWanted(task),
                 Revision = task.Revision,
                 HttpPort = HttpServices.InferredPort(state, task),

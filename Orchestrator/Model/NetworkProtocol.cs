@@ -51,9 +51,15 @@ public sealed record NetworkSet : ManagerMessage
     /// <summary>Their hosts.</summary>
     [Key(15)] public ImmutableArray<string> GoneCertificates { get; init; } = [];
 
+    /// <summary>Service names on these networks. Older agents skip them.</summary>
+    [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
+
+    /// <summary>Their ids.</summary>
+    [Key(17)] public ImmutableArray<string> GoneNames { get; init; } = [];
+
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
         && GoneNodes.IsEmpty && GoneNetworks.IsEmpty && GoneServices.IsEmpty && GoneTasks.IsEmpty
-        && Proxy is null && Certificates.IsEmpty && GoneCertificates.IsEmpty;
+        && Proxy is null && Certificates.IsEmpty && GoneCertificates.IsEmpty && Names.IsEmpty && GoneNames.IsEmpty;
 }
 
 /// <summary>A node as the others send to it.</summary>
@@ -157,6 +163,27 @@ public sealed record RoutedService
     [Key(9)] public NetworkPolicy? Policy { get; init; }
 }
 
+/// <summary>A <see cref="ServiceNameRecord"/> as nodes resolve and balance it.</summary>
+[MessagePackObject]
+public sealed record RoutedName
+{
+    [Key(0)] public required string Id { get; init; }
+
+    /// <summary>Without its labels.</summary>
+    [Key(1)] public required ServiceNameSpec Spec { get; init; }
+
+    /// <inheritdoc cref="INamespaced.Namespace"/>
+    [Key(2)] public string Namespace { get; init; } = "";
+
+    /// <inheritdoc cref="ServiceNameRecord.Address"/>
+    [Key(3)] public NetworkAddress? Address { get; init; }
+
+    /// <summary>Tasks of this stack prefer it to others with the same DNS name; empty outside of stacks.</summary>
+    [Key(4)] public string Stack { get; init; } = "";
+
+    [Key(5)] public DateTimeOffset CreatedAt { get; init; }
+}
+
 /// <summary>A service on one of its networks.</summary>
 [MessagePackObject]
 public sealed record RoutedEndpoint
@@ -216,6 +243,9 @@ public sealed record RoutedTask
 
     /// <summary>Equal to the service's <see cref="Model.Service.TemplateRevision"/> if the task is current.</summary>
     [Key(13)] public ulong Revision { get; init; }
+
+    /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
+    [Key(14)] public string Subdomain { get; init; } = "";
 
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);

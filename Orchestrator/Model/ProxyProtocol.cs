@@ -56,6 +56,25 @@ public sealed record ProxyService
 
     /// <summary>See <see cref="RoutedService.BySource"/>.</summary>
     [Key(7)] public bool BySource { get; init; }
+
+    [Key(8)] public ImmutableArray<MeshAlias> Aliases { get; init; } = [];
+}
+
+/// <summary>A port of a service name that leads to a mesh port of a service.</summary>
+[MessagePackObject]
+public sealed record MeshAlias
+{
+    [Key(0)] public required string Address { get; init; }
+
+    [Key(1)] public required int Port { get; init; }
+
+    [Key(2)] public required int TargetPort { get; init; }
+
+    /// <summary>See <see cref="ServiceNameSpec.BySource"/>.</summary>
+    [Key(3)] public bool BySource { get; init; }
+
+    /// <summary>The port has left the mesh. The alias remains for the connections that are still open.</summary>
+    [Key(4)] public bool IsFormer { get; init; }
 }
 
 [MessagePackObject]

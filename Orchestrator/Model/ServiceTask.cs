@@ -209,4 +209,7 @@ public sealed record RestartRecord
 
     /// <summary>Tasks of its slot that failed before it in this run of a job; 0 for other services.</summary>
     [Key(5)] public int Failed { get; init; }
+
+    /// <summary>In an ordered service: the replaced task was still waiting for the lower slots.</summary>
+    [Key(6)] public bool IsFirstStart { get; init; }
 }

@@ -27,6 +27,9 @@ internal sealed record NetworkView
 
     internal ImmutableSortedDictionary<string, RoutedTask> Tasks { get; init; } = Ordinal<RoutedTask>();
 
+    /// <summary>Service names, by id.</summary>
+    internal ImmutableSortedDictionary<string, RoutedName> Names { get; init; } = Ordinal<RoutedName>();
+
     internal ProxySettings? Proxy { get; init; }
 
     /// <summary>By host.</summary>
@@ -58,6 +61,8 @@ internal sealed record NetworkView
             Services = before.Services.RemoveRange(set.GoneServices.Select(id => id.Value))
                 .SetItems(set.Services.Select(service => KeyValuePair.Create(service.Id.Value, service))),
             Tasks = tasks,
+            Names = before.Names.RemoveRange(set.GoneNames)
+                .SetItems(set.Names.Select(name => KeyValuePair.Create(name.Id, name))),
             Proxy = set.Proxy ?? before.Proxy,
             Certificates = before.Certificates.RemoveRange(set.GoneCertificates)
                 .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
@@ -76,6 +81,7 @@ internal sealed record NetworkView
         Networks = [.. Networks.Values],
         Services = [.. Services.Values],
         Tasks = [.. Tasks.Values],
+        Names = [.. Names.Values],
         Proxy = Proxy,
         Certificates = [.. Certificates.Values],
     };

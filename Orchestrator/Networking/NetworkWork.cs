@@ -290,6 +290,7 @@ internal sealed partial class NetworkWork : IDisposable
         _state = wanted;
         _former.ExceptWith(wanted.Chains.Keys);
         _former.UnionWith(change.FormerNetworks);
+        await ResetChangedNamesAsync(wishes.View, ct);
         if (HaveTasksLeft(wishes.View) || (look && redirected.Count > 0))
             await MoveClientsAsync(wishes, wanted, redirected, ct);
         else
@@ -302,6 +303,29 @@ internal sealed partial class NetworkWork : IDisposable
         foreach (var chain in _former.ToArray())
             if (await TryAsync(Nft, RouterChange.End(chain), ct))
                 _former.Remove(chain);
+    }
+
+    /// <summary>A steady UDP sender would otherwise keep a service or port that its name no longer leads to.</summary>
+    private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
+    {
+        if (ReferenceEquals(_rotation?.Names, view.Names))
+            return;
+        var changed = AddressesOf((_rotation ?? view).Names.Values
+            .Where(old => _rotation is null || view.Names.GetValueOrDefault(old.Id) is not { } now
+                || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
+                || !now.Spec.Ports.SequenceEqual(old.Spec.Ports))
+            .Select(name => name.Address).OfType<NetworkAddress>());
+        if (changed.Count == 0)
+            return;
+        try
+        {
+            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+                await _flows.ResetUdpAsync(family, changed, ct);
+        }
+        catch (NetworkException e)
+        {
+            ClientsStay(_logger, e.Message);
+        }
     }
 
     private bool HaveTasksLeft(NetworkView view) => _rotation is null || !_rotation.Tasks.Values.All(task =>

@@ -26,6 +26,9 @@ internal static class RollingUpdate
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
         ServiceTask[] leaving = [.. plan.Wanted.Where(progress.IsLeaving)];
+        // The surplus slots of an ordered service are about to be removed.
+        if (plan.IsOrdered && progress.SurplusSlots() is { Count: > 0 } surplus)
+            leaving = Array.FindAll(leaving, task => !surplus.Contains(task.Slot));
         if (leaving.Length == 0)
             return;
         var parallelism = progress.Policy.Parallelism == 0 ? int.MaxValue : (long)progress.Policy.Parallelism;
@@ -42,7 +45,8 @@ internal static class RollingUpdate
         var room = parallelism - underWay;
         var followed = new HashSet<TaskSlot>();
         // Slots that do not run lose nothing: they go first.
-        foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At).ThenBy(task => task.Slot))
+        foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At)
+            .ThenBy(task => plan.IsOrdered ? -task.Slot : task.Slot))
         {
             var slot = progress.SlotOf(task);
             // The task's volume is on the drained node, so there is no successor to wait for.
@@ -73,7 +77,7 @@ internal static class RollingUpdate
             if (losesNothing)
                 plan.Desire(task, TaskState.Shutdown);
             // A database cluster that already misses a member could lose its quorum with the next one.
-            if (losesNothing && progress.IsSingleWriter(task))
+            if (losesNothing && progress.IsSingleWriter(task) && !progress.AwaitsTurn(task))
                 room--;
         }
     }
@@ -84,9 +88,11 @@ internal static class RollingUpdate
         var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(progress, task))
             .Select(task => task.Place).ToHashSet();
         WriterGate? writers = null;
+        var turn = plan.IsOrdered ? OrderedStart.Turn(plan.State, plan.Wanted) : int.MaxValue;
         foreach (var task in plan.Wanted)
         {
-            if (task.Desired != TaskState.Ready || busy.Contains(task.Place) || plan.WaitsFor is not null)
+            if (task.Desired != TaskState.Ready || busy.Contains(task.Place) || plan.WaitsFor is not null
+                || (task.Slot > turn && OrderedStart.AwaitsTurn(task)))
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
@@ -299,11 +305,18 @@ internal sealed class UpdateProgress
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
         IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
 
+    /// <summary>It may wait for a lower slot, whose update must therefore not wait for it.</summary>
+    public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
+
+    /// <summary>The highest slots, as far as there are more than replicas.</summary>
+    public HashSet<int> SurplusSlots() => [.. _plan.Wanted.Select(task => task.Slot).Distinct().Order()
+        .Skip((int)Math.Min(_service.Spec.Mode.Replicas, int.MaxValue))];
+
     /// <summary>Its slot is not through yet: the next one waits for it.</summary>
     public bool IsMoving(ServiceTask task)
     {
         if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
-            || Restarts.IsLast(_plan.State, task))
+            || Restarts.IsLast(_plan.State, task) || AwaitsTurn(task))
             return false;
         if (!task.Status.Serves)
             return true;
@@ -447,6 +460,7 @@ internal sealed class UpdateProgress
                 + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
                 + ServiceOptions.UpdateDeadline.Of(_service.Spec));
         var start = task.Status.State == TaskState.Running ? task.Meta.UpdatedAt // since then it is not ready
+            : _plan.IsOrdered && OrderedStart.IsFirst(task) ? task.Meta.UpdatedAt // not its wait for lower slots
             : task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt ? restart.NotBefore
             : task.Meta.CreatedAt;
         return !IsAhead((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));

@@ -20,13 +20,29 @@ internal static class Scaling
         var slots = plan.Wanted.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MostAtOnce));
-        // Slots with data keep their numbers: the members of a database cluster are 1 to N.
-        else if (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
-            && service.Spec.Template.Container.Mounts.Any(
-                mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)))
+        else if (plan.IsOrdered)
+            ShrinkInOrder(plan, slots, replicas);
+        else if (KeepsNumbers(plan, service))
             Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
         else
             Shrink(plan, Victims(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
+    }
+
+    /// <summary>The members of a database cluster, which have data or numbered host names, are 1 to N.</summary>
+    private static bool KeepsNumbers(TaskPlan plan, Service service) =>
+        service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
+        || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
+            && service.Spec.Template.Container.Mounts.Any(
+                mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)));
+
+    /// <summary>From the highest slot down, each after the last has stopped. Those that never started go at once.
+    /// </summary>
+    private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)
+    {
+        var surplus = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
+        var isBusy = plan.Tasks.Any(task => task is { Desired: TaskState.Remove, Status.State: >= TaskState.Starting }
+            && RollingUpdate.IsStopping(plan.State, task));
+        Shrink(plan, [.. surplus[true], .. surplus[false].TakeLast(isBusy ? 0 : 1)]);
     }
 
     /// <summary>A task in each of so many slots: what a look finds nearly always.</summary>

@@ -41,6 +41,10 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         }
     }
 
+    /// <summary>See <see cref="OrderedStart"/>.</summary>
+    public bool IsOrdered { get; } =
+        context.State.Service(service) is { } stored && IdentityOptions.Ordered.Of(stored.Spec);
+
     public DateTimeOffset Now => context.Now;
 
     /// <summary>A copy: a step may change the plan while it reads.</summary>
@@ -109,6 +113,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <param name="restart">null for a task that replaces none</param>
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
+        if (IsOrdered && restart is not null && State.Task(restart.Replaces) is { } replaced)
+            restart = restart with { IsFirstStart = OrderedStart.AwaitsTurn(replaced) };
         var task = new ServiceTask
         {
             Id = new TaskId(context.Ids.Next()),
@@ -122,8 +128,9 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Restart = restart,
         };
         // An exclusive task or a writer may have a predecessor to wait for: RollingUpdate.Promote decides.
-        var isFree = restart is null && WaitsFor is null && !(State.Revision(service, revision) is { Spec: var spec }
-            && (ServiceOptions.Exclusive.Of(spec) || WritableMounts.NeedSingleWriter(spec.Template.Container, null)));
+        var isFree = restart is null && WaitsFor is null && !IsOrdered
+            && !(State.Revision(service, revision) is { Spec: var spec } && (ServiceOptions.Exclusive.Of(spec)
+                || WritableMounts.NeedSingleWriter(spec.Template.Container, null)));
         Put(task with { Desired = isFree ? task.Goal : TaskState.Ready });
     }
 

@@ -54,11 +54,14 @@ internal sealed class Exchange
     /// <summary>Null in the gateway, and for a container that is not a task.</summary>
     public ProxyCaller? Caller { get; set; }
 
+    /// <summary>Null unless the caller dialled a service name.</summary>
+    public MeshAlias? Alias { get; set; }
+
     /// <summary>The name that basic authentication has verified.</summary>
     public string? User { get; set; }
 
     /// <summary>0 for the inferred port of each task.</summary>
-    public int Port => Route?.Spec.Port ?? Connection.Destination!.Port;
+    public int Port => Route?.Spec.Port ?? Alias?.TargetPort ?? Connection.Destination!.Port;
 
     public string CallerId => Route is not null
         ? RequestCounters.GatewayCaller
@@ -98,7 +101,7 @@ internal sealed class Exchange
     {
         _http.Uninitialize();
         Target = ForwardedTarget = "";
-        (Upstream, Route, Caller, Backend, User, Error) = (null, null, null, null, null, null);
+        (Upstream, Route, Caller, Alias, Backend, User, Error) = (null, null, null, null, null, null, null);
         (Attempts, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
     }
 

@@ -11,9 +11,11 @@ internal static class MeshRequests
     {
         var destination = exchange.Connection.Destination!;
         var upstream = table.ByVirtualAddress.GetValueOrDefault(destination.Address);
+        if (upstream is null && table.ByAlias.TryGetValue(destination, out var target))
+            (upstream, exchange.Alias) = (target.Choose(exchange.Client.Text), target.Alias);
 
         // A connection stays here after its port has left the mesh, until the caller is made to reconnect.
-        if (upstream?.Service.Http.MeshPorts.Contains(destination.Port) != true)
+        if (upstream?.Service.Http.MeshPorts.Contains(exchange.Port) != true || exchange.Alias is { IsFormer: true })
             exchange.CloseAfterResponse();
         if (upstream is null)
             return LocalReply.NoTask;
@@ -21,7 +23,7 @@ internal static class MeshRequests
         (exchange.Upstream, exchange.Caller) = (upstream, caller);
 
         // The kernel of the task's node admits every proxy, so the allow-list must be enforced here.
-        return IsAllowed(upstream.Service.Policy, caller, destination.Port)
+        return IsAllowed(upstream.Service.Policy, caller, exchange.Port)
             ? upstream.LimitRate(caller?.Service.Value ?? exchange.Client.Key, exchange.BeganAt)
             : LocalReply.Forbidden;
     }

@@ -95,6 +95,9 @@ internal static class ServiceNameMapper
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
+        if (state.Nodes.Values.FirstOrDefault(ServiceNameWrites.IsTooOld) is { } older)
+            yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
+                + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
         if (name.Spec is { Services.IsEmpty: true, ExternalName.Length: 0 })
             yield return "it lists no service, so it leads to no task";
         if (name.Spec.Headless && name.Spec.Ports.Any(port => port.Port != port.TargetPort))

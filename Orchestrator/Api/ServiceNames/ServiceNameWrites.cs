@@ -34,7 +34,7 @@ internal static class ServiceNameWrites
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
         ServiceNameMapper.Write(spec, spec.Network.Value);
 
-    private static bool IsTooOld(Node node) => node is { IsDown: false, Description.Networking: not null }
+    public static bool IsTooOld(Node node) => node is { IsDown: false, Description.Networking: not null }
         && !node.Description.Abilities.HasFlag(AgentAbilities.ServiceNames);
 
     private static IEnumerable<Change> WithAddress(
@@ -43,14 +43,10 @@ internal static class ServiceNameWrites
         var network = state.Network(name.Spec.Network)!;
         var address = name.Spec.NeedsAddress && name.Address?.Network == network.Id ? name.Address : null;
         ImmutableArray<Change> growth = [];
-        if (name.Spec.NeedsAddress && address is null && !FreeAddress.TryFind(state, network, name.Id, out address))
-        {
-            growth = NetworkGrowth.Of(state.Unscoped, [network]);
-            if (growth is not [{ Value: SwarmNetwork grown }, ..]
-                || !FreeAddress.TryFind(state, grown, name.Id, out address))
-                throw ApiException.Bad($"network {network.Spec.Name} ({network.Subnet}) has no address left for a "
-                    + $"service name: make the name headless, or {NetworkGrowth.RemedyFor(state, network)}");
-        }
+        if (name.Spec.NeedsAddress && address is null
+            && !ServiceNameAddresses.TryFind(state, network, name.Id, out address, out growth))
+            throw ApiException.Bad($"network {network.Spec.Name} ({network.Subnet}) has no address left for a "
+                + $"service name: make the name headless, or {NetworkGrowth.RemedyFor(state, network)}");
         return [Change.Require(network), put(name with { Address = address }), .. growth];
     }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Model.Words;
 using static Orchestrator.Model.Options.OptionTypes;
 
 namespace Orchestrator.Model.Options;
@@ -12,7 +13,9 @@ public static class IdentityOptions
         ActiveWhen = isOn => isOn,
         ReplacesTasks = false,
         RequiredFormat = 14,
-        RequiredAbility = AgentAbilities.Pods,
+        Conflict = spec => spec.Mode.Kind == ModeKind.Replicated
+            ? null
+            : "label swarmnet.ordered: requires mode replicated",
     };
 
     public static readonly ServiceOption<string> Subdomain = new("swarmnet.subdomain", Text("name"))
@@ -23,7 +26,24 @@ public static class IdentityOptions
         ReplacesTasks = true,
         RequiredFormat = 14,
         RequiredAbility = AgentAbilities.Pods,
+        Conflict = SubdomainProblem,
     };
 
     public static ImmutableArray<ServiceOption> All { get; } = [Ordered, Subdomain];
+
+    /// <summary>What follows the host name in a task's full name; empty without a subdomain.</summary>
+    public static string DomainOf(Assignment task) => Subdomain.Read(task.ServiceLabels) is { Length: > 0 } name
+        ? ClusterDomain.FullName(name, task.Namespace)
+        : "";
+
+    private static string? SubdomainProblem(ServiceSpec spec) =>
+        !IsLabel(Subdomain.Of(spec))
+            ? "label swarmnet.subdomain: expected at most 63 letters, digits, - and _, such as db"
+        : ServiceOptions.NetworkFrom.Of(spec) is [var owner]
+            ? $"label swarmnet.subdomain: this service shares the host name of {owner.Service}: set it on that service"
+        : null;
+
+    private static bool IsLabel(string text) => text.Length is > 0 and <= 63
+        && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1])
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 }

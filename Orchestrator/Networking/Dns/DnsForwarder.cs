@@ -14,11 +14,6 @@ namespace Orchestrator.Networking.Dns;
 internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Chance chance, TimeProvider time)
 {
     private const int LongestReply = 4096;
-    private const int ReasonBits = 0x0f;
-
-    /// <summary>Of the third byte: who asked asks again over TCP.</summary>
-    private const byte IsCut = 0x02;
-
     private const int MostAttempts = 3;
 
     /// <summary>The time that each server has to respond, as in Docker. C libraries wait five seconds.</summary>
@@ -160,7 +155,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         var buffer = new byte[LongestReply];
         var length = await socket.ReceiveAsync(buffer, ct);
         if (length == buffer.Length)
-            buffer[2] |= IsCut;
+            buffer[2] |= DnsReply.CutBit;
         return buffer[..length];
     }
 
@@ -170,7 +165,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         && answered.End == query.End && answered.Type == query.Type
         && Ascii.EqualsIgnoreCase(answered.Question[..^4], query.Question[..^4]);
 
-    private static int Reason(byte[] reply) => reply[3] & ReasonBits;
+    private static int Reason(byte[] reply) => reply[3] & DnsReply.ReasonBits;
 
     private sealed record Preference(IPEndPoint Server, long Since);
 }

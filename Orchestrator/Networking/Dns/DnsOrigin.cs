@@ -6,6 +6,9 @@ namespace Orchestrator.Networking.Dns;
 /// <param name="Networks">in search order; empty for an unknown sender</param>
 internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, ClientNamespace? Namespace)
 {
+    /// <summary>Null unless the sender is a task in a stack or with a subdomain.</summary>
+    internal DnsCaller? Caller { get; init; }
+
     /// <summary>Queries can carry data out of an internal network. An unknown sender may be on one.</summary>
     internal bool IsInternal => Networks.All(network => network.Internal);
 
@@ -18,7 +21,10 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         var networks = client is { IsGuest: true } && space is not null
             ? space.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);
-        return new DnsOrigin([.. networks], client, space);
+        return new DnsOrigin([.. networks], client, space)
+        {
+            Caller = table.Callers.GetValueOrDefault(sender.ToString()),
+        };
 
         IEnumerable<NamedNetwork> NetworksOf(IPAddress address) =>
             table.Askers.GetValueOrDefault(address.ToString(), [])

@@ -13,19 +13,27 @@ internal static class DnsReply
     internal const int NotDone = 4;
     internal const int Refused = 5;
 
+    /// <summary>Of the header's fourth byte.</summary>
+    internal const int ReasonBits = 0x0f;
+
+    /// <summary>Of the header's third byte: the client must repeat the query over TCP.</summary>
+    internal const byte CutBit = 0x02;
+
     internal const int AddressType = 1;
+    internal const int AliasType = 5;
     internal const int PointerType = 12;
     internal const int Address6Type = 28;
+    internal const int ServiceType = 33;
 
     private const int InternetClass = 1;
     private const int IsReply = 0x8000;
     private const int IsAuthority = 0x0400;
-    private const int IsCut = 0x0200;
+    private const int IsCut = CutBit << 8;
     private const int WantsMore = 0x0100;
     private const int AsksOthers = 0x0080;
     private const int LongestLabel = 63;
 
-    /// <summary>The name of the question, which all answers here are about: it begins behind the header.</summary>
+    /// <summary>The name of the question, which begins behind the header.</summary>
     private const int SameName = 0xc000 | DnsQuery.HeaderBytes;
 
     /// <summary>Type OPT, room, nothing else.</summary>
@@ -40,12 +48,14 @@ internal static class DnsReply
         var (count, flags) = (0, IsReply | IsAuthority | AsksOthers);
         foreach (var record in records)
         {
-            if (reply.Count + DnsRecord.HeadBytes + record.Data.Length + extension.Length > room)
+            var owner = record.Owner ?? [SameName >> 8, SameName & 0xff];
+            if (reply.Count + owner.Length + DnsRecord.HeadBytes + record.Data.Length + extension.Length > room)
             {
                 flags |= IsCut;
                 break;
             }
-            Add(reply, SameName, record.Type, InternetClass, record.Seconds >> 16, record.Seconds & 0xffff);
+            reply.AddRange(owner);
+            Add(reply, record.Type, InternetClass, record.Seconds >> 16, record.Seconds & 0xffff);
             Add(reply, record.Data.Length);
             reply.AddRange(record.Data);
             count++;
@@ -65,7 +75,7 @@ internal static class DnsReply
             : new DnsRecord(Address6Type, seconds, address.GetAddressBytes());
 
     /// <returns>null when no record can hold the name</returns>
-    internal static DnsRecord? Of(string name, int seconds)
+    internal static DnsRecord? Of(string name, int seconds, int type = PointerType)
     {
         var data = new List<byte>();
         foreach (var label in name.Split('.').Select(Encoding.UTF8.GetBytes))
@@ -76,8 +86,15 @@ internal static class DnsReply
             data.AddRange(label);
         }
         data.Add(0);
-        return data.Count > byte.MaxValue ? null : new DnsRecord(PointerType, seconds, [.. data]);
+        return data.Count > byte.MaxValue ? null : new DnsRecord(type, seconds, [.. data]);
     }
+
+    /// <summary>An SRV record with priority 0 and weight 1.</summary>
+    /// <returns>null when no record can hold the name</returns>
+    internal static DnsRecord? Of(DnsEndPoint endpoint, int seconds) =>
+        Of(endpoint.Host, seconds, ServiceType) is { } target
+            ? target with { Data = [0, 0, 0, 1, (byte)(endpoint.Port >> 8), (byte)endpoint.Port, .. target.Data] }
+            : null;
 
     private static byte[] Headed(byte[] reply, int flags, int answers, int additions)
     {
@@ -102,10 +119,13 @@ internal static class DnsReply
     }
 }
 
-/// <summary>One answer about the name that was asked for.</summary>
+/// <summary>One answer.</summary>
 /// <param name="Seconds">for which it may be remembered</param>
 internal sealed record DnsRecord(int Type, int Seconds, byte[] Data)
 {
-    /// <summary>Name, type, class, seconds, length.</summary>
-    internal const int HeadBytes = 12;
+    /// <summary>Type, class, seconds, length.</summary>
+    internal const int HeadBytes = 10;
+
+    /// <summary>The encoded name that it is about; null for the name of the question.</summary>
+    internal byte[]? Owner { get; init; }
 }

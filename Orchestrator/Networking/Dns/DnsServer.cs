@@ -45,8 +45,8 @@ internal sealed class DnsServer(
             var decision = ClusterResolver.Decide(origin, message, isStream: false, chance);
             if (decision.Reply is { } reply)
                 work.Begin(SendAsync(socket, asker, reply));
-            else if (decision.Elsewhere is { } query)
-                Begin(asker.Address, () => ForwardAsync(socket, asker, origin, query));
+            else if (decision.Elsewhere is not null)
+                Begin(asker.Address, () => ForwardAsync(socket, asker, origin, decision));
         }
     }
 
@@ -82,8 +82,8 @@ internal sealed class DnsServer(
                     return;
                 var origin = originOf(asker);
                 var decision = ClusterResolver.Decide(origin, message, isStream: true, chance);
-                var reply = decision.Elsewhere is { } query
-                    ? await upstreams.AskAsync(origin, query, isStream: true, CancellationToken.None)
+                var reply = decision.Elsewhere is not null
+                    ? await AskUpstreamAsync(origin, decision, isStream: true)
                     : decision.Reply;
                 if (reply is null)
                     return;
@@ -93,9 +93,14 @@ internal sealed class DnsServer(
             while (!ct.IsCancellationRequested);
     }
 
-    private async Task ForwardAsync(Socket socket, IPEndPoint asker, DnsOrigin origin, DnsQuery query) =>
-        await SendAsync(
-            socket, asker, await upstreams.AskAsync(origin, query, isStream: false, CancellationToken.None));
+    private async Task ForwardAsync(Socket socket, IPEndPoint asker, DnsOrigin origin, NamesDecision decision) =>
+        await SendAsync(socket, asker, await AskUpstreamAsync(origin, decision, isStream: false));
+
+    private async Task<byte[]> AskUpstreamAsync(DnsOrigin origin, NamesDecision decision, bool isStream)
+    {
+        var reply = await upstreams.AskAsync(origin, decision.Elsewhere!, isStream, CancellationToken.None);
+        return decision.Alias?.Complete(reply) ?? reply;
+    }
 
     private static async Task SendAsync(Socket socket, IPEndPoint asker, byte[] reply) =>
         await socket.SendToAsync(reply, SocketFlags.None, asker);

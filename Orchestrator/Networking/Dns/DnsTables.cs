@@ -13,6 +13,7 @@ internal static class DnsTables
         var carried = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
         var shared = new SharedNetworkNames(table, view);
+        var backends = view.Names.IsEmpty ? null : new NameBackends(view);
         foreach (var network in carried.Values)
             table.Networks[network.Number] = new NamedNetwork
             {
@@ -21,6 +22,8 @@ internal static class DnsTables
                 Names = network.IsShared
                     ? shared.QualifiedOn(network)
                     : NamesOn(network, view.Services.Values, view.Tasks.Values),
+                Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
+                ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
             };
 
         // Older managers do not send these settings.
@@ -37,10 +40,16 @@ internal static class DnsTables
 
         // The managers' rows come last: a task that has ended is still among the joining, and its address is reused.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
+        {
+            var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
             AddAsker(
-                task.Addresses, view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "",
-                task.Namespace, task.IsGuest,
+                task.Addresses, stack, task.Namespace, task.IsGuest,
                 prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
+            var caller = new DnsCaller(backends is null ? "" : stack, SelfOf(task, carried));
+            if (caller is not { Stack: "", Self: null })
+                foreach (var text in task.Addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
+                    table.Callers[text] = caller;
+        }
         return table;
 
         void AddAsker(
@@ -60,6 +69,16 @@ internal static class DnsTables
             }
         }
     }
+
+    /// <summary>With its address on the first of its networks, as in its hosts file.</summary>
+    private static DnsSelf? SelfOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> carried) =>
+        task is { Subdomain.Length: > 0, Addresses: [var address, ..] }
+        && carried.TryGetValue(address.Network, out var network)
+            ? new DnsSelf(
+                $"{ServiceNameRecords.HostOf(task, address)}.{task.Subdomain.ToLowerInvariant()}."
+                    + Namespaces.FromStored(task.Namespace),
+                Named([address], network))
+            : null;
 
     /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
     private static DnsClient? ClientOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isGuest) =>
@@ -107,7 +126,7 @@ internal static class DnsTables
                 foreach (var name in endpoint.Aliases.Prepend(service.Name)
                     .Select(name => name.ToLowerInvariant()).Distinct())
                 {
-                    Add(name, addresses);
+                    Add(name, addresses with { IsService = true });
                     if (isIdle)
                         idle.Add((name, virtualIp));
                     Add($"tasks.{name}", Named(own, network));
@@ -135,7 +154,7 @@ internal static class DnsTables
         // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
         foreach (var unserved in idle.ToLookup(entry => entry.Name, entry => entry.Address))
             if (names[unserved.Key] is { V4: [], V6: [] } empty)
-                names[unserved.Key] = Named(unserved, network, empty.IsVirtual);
+                names[unserved.Key] = Named(unserved, network, empty.IsVirtual) with { IsService = true };
         return names;
 
         // Services and attached containers may share an alias. Its addresses then change with their tasks.
@@ -143,14 +162,14 @@ internal static class DnsTables
             names.TryGetValue(name, out var others)
                 ? new NamedAddresses(
                     [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
-                    IsVirtual: false, others.IsTask && addresses.IsTask)
+                    IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
                 : addresses;
     }
 
     /// <summary>Of tasks with one name, such as a task and its replacement, the lowest rank is meant.</summary>
-    private static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;
+    internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;
 
-    private static NamedAddresses Named(
+    internal static NamedAddresses Named(
         IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>
         new(
             [.. addresses.Select(address => address.Address).Where(text => text.Length > 0)],

@@ -8,8 +8,8 @@ namespace Orchestrator.Networking.Dns;
 /// </summary>
 internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
 {
-    /// <summary>Follows <c>NAME.NAMESPACE</c>. Without it, a namespace <c>dev</c> would hide public names.</summary>
-    private const string Domain = "swarmnet.internal";
+    /// <summary>Follows <c>NAME.NAMESPACE</c>.</summary>
+    internal const string Domain = "swarmnet.internal";
 
     private readonly Dictionary<(NetworkId, string), int> _numbers = [];
     private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _plain = [];
@@ -45,7 +45,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
                 ? addresses with { IsTask = false }
                 : addresses;
         number = _numbers[(network.Id, space)] = -1 - _numbers.Count;
-        table.Networks[number] = common with { Names = names };
+        table.Networks[number] = common with { Names = names, Namespace = Namespaces.FromStored(space) };
         return number;
     }
 

@@ -16,7 +16,7 @@ internal static class ProxyConfigs
             .Select(service => service.Id).ToHashSet();
         if (retained.Count == 0 && view.Services.Values.All(service => service.Http is null))
             return new ProxyConfig();
-        var services = ServicesOf(view, LocalNetworks(desired), retained);
+        var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
         var serving = view.Tasks.Values.Where(task => task.Serves && !task.Addresses.IsEmpty)
@@ -61,21 +61,58 @@ internal static class ProxyConfigs
 
     /// <summary>Those with a domain, and those that the mesh serves on one of the networks. Without tasks.</summary>
     private static ImmutableArray<ProxyService> ServicesOf(
-        NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained) =>
-    [
-        .. from service in view.Services.Values
-           let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
-           where isInMesh || service.Http is not null
-           let row = RowOf(service, isInMesh ? networks : [])
-           where !row.Http.Routes.IsEmpty || !row.VirtualAddresses.IsEmpty
-           select row,
-    ];
+        NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained)
+    {
+        var aliases = AliasesOf(view, networks);
+        return
+        [
+            .. from service in view.Services.Values
+               let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
+               where isInMesh || service.Http is not null
+               let row = RowOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
+               where !row.Http.Routes.IsEmpty || !row.VirtualAddresses.IsEmpty
+               select row,
+        ];
+    }
+
+    private static ILookup<ServiceId, MeshAlias> AliasesOf(NetworkView view, HashSet<NetworkId> networks)
+    {
+        var backends = new Lazy<NameBackends>(() => new NameBackends(view));
+        return (
+            from name in view.Names.Values
+            where name.Address is not null && networks.Contains(name.Spec.Network)
+            from service in backends.Value.ServicesOf(name)
+            from port in NameBackends.MeshPortsOf(name, service)
+            from address in Both(name.Address!.Address, name.Address.Address6)
+            select (service.Id, Alias: new MeshAlias
+            {
+                Address = address, Port = port.Port, TargetPort = port.TargetPort, BySource = name.Spec.BySource,
+            })).ToLookup(pair => pair.Id, pair => pair.Alias);
+    }
+
+    /// <summary>A former alias stays while its name has the address and no other alias has the port.</summary>
+    private static ImmutableArray<ProxyService> WithFormerAliases(
+        ImmutableArray<ProxyService> services, NetworkView view, ProxyConfig? before)
+    {
+        if (before is null || view.Names.IsEmpty)
+            return services;
+        var current = MeshTargets(services).ToHashSet();
+        var addresses = view.Names.Values.Select(name => name.Address).OfType<NetworkAddress>()
+            .SelectMany(address => Both(address.Address, address.Address6)).ToHashSet();
+        var former = (
+            from service in before.Services
+            from alias in service.Aliases
+            where addresses.Contains(alias.Address) && !current.Contains(new MeshTarget(alias.Address, alias.Port))
+            select (service.Id, Alias: alias with { IsFormer = true })).ToLookup(pair => pair.Id, pair => pair.Alias);
+        return [.. services.Select(service => service with { Aliases = service.Aliases.AddRange(former[service.Id]) })];
+    }
 
     private static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
         from service in services
-        from address in service.VirtualAddresses
-        from port in service.Http.MeshPorts
-        select new MeshTarget(address, port);
+        from target in service.VirtualAddresses
+            .SelectMany(_ => service.Http.MeshPorts, (address, port) => new MeshTarget(address, port))
+            .Concat(service.Aliases.Where(one => !one.IsFormer).Select(one => new MeshTarget(one.Address, one.Port)))
+        select target;
 
     private static HashSet<NetworkId> LocalNetworks(NetworkWishes desired) => Callable(
         desired,

@@ -35,10 +35,11 @@ internal static class Rotation
     /// By the client's address. A task that comes or goes moves only the clients that it gets or had.
     /// </summary>
     /// <param name="family"><c>ip</c> or <c>ip6</c></param>
-    internal static string BySource(IReadOnlyList<string> targets, string family)
+    /// <param name="suffix">follows each target without affecting the choice</param>
+    internal static string BySource(IReadOnlyList<string> targets, string family, string suffix = "")
     {
         if (targets.Count == 1)
-            return targets[0];
+            return targets[0] + suffix;
         var groups = targets.Count < Many ? Groups : GroupsOfMany;
         var hashes = targets.Select(target => StableHash.Of(target)).ToArray();
         return $"jhash {family} saddr mod {groups} seed {Seed} map " + Map(groups, Highest);
@@ -49,9 +50,17 @@ internal static class Rotation
             for (var at = 1; at < hashes.Length; at++)
                 if (Mix(hashes[at], group) > Mix(hashes[best], group))
                     best = at;
-            return targets[best];
+            return targets[best] + suffix;
         }
     }
+
+    /// <summary>A single address with its port can be written with a dot only as the value of a map.</summary>
+    internal static string OnlyEndpoint(string target) => $"numgen inc mod 1 map {{ 0 : {target} }}";
+
+    /// <summary>A condition, with a trailing space, that holds for a part of the connections or clients.</summary>
+    internal static string Share(int part, int whole, bool bySource, string family) => bySource
+        ? $"jhash {family} saddr mod {whole} seed {Seed} < {part} "
+        : $"numgen inc mod {whole} < {part} ";
 
     private static ulong Mix(ulong hash, int group)
     {

@@ -47,6 +47,8 @@ internal sealed record RouterState(
             foreach (var port in service.Ports.Where(port => port.Published > 0))
                 state.AddPublished(service, port, serving[service.Id], view.Self);
         }
+        if (!view.Names.IsEmpty)
+            state.AddNames(view, carried, mesh ?? MeshDiversion.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port);
         foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
@@ -148,6 +150,19 @@ internal sealed record RouterState(
             }
     }
 
+    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> carried, MeshDiversion mesh)
+    {
+        var backends = new NameBackends(view);
+        foreach (var name in view.Names.Values)
+            if (name.Address is { } both && carried.TryGetValue(both.Network, out var network))
+                foreach (var address in Both(both).Where(address => Family(address) == 4 || !network.HidesIpv6))
+                {
+                    var chain = $"vip_{address}".Replace(':', '-');
+                    Chains[chain] = NameChain.Of(name, address, backends, mesh, $"{view.Self} {chain}");
+                    Elements.Add(new RuleElement($"inet sn vip{Family(address)}", $"{address}", $"goto {chain}"));
+                }
+    }
+
     /// <summary>A service that publishes the port keeps it: two elements with one key would fail all rules.</summary>
     private void AddGateway(uint port)
     {
@@ -227,10 +242,8 @@ internal sealed record RouterState(
     {
         var ip = family == 4 ? "ip" : "ip6";
         var to = bySource ? Rotation.BySource(targets, ip) : Rotation.InTurn(targets, node);
-
-        // One address and its port are no value of a map, and are written otherwise.
         if (targets.Length == 1)
-            to = $"numgen inc mod 1 map {{ 0 : {to} }}";
+            to = Rotation.OnlyEndpoint(to);
         return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
     }
 
@@ -239,7 +252,7 @@ internal sealed record RouterState(
     /// empty. It would then be refused. Dropping it makes the client retransmit instead.
     /// </summary>
     /// <param name="match">empty, or conditions with a trailing space</param>
-    private static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
+    internal static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
 
     /// <summary>A task that was made before its service changed may listen elsewhere, or not at all.</summary>
     private static uint TargetOf(RoutedTask task, PortConfig port) => (task.Ports.FirstOrDefault(

@@ -25,6 +25,10 @@ internal sealed class ProxyTable
         foreach (var service in config.Services)
             foreach (var address in service.VirtualAddresses)
                 ByVirtualAddress[IPAddress.Parse(address)] = upstreams[service.Id];
+        foreach (var same in config.Services
+            .SelectMany(service => service.Aliases, (service, alias) => (Alias: alias, Upstream: upstreams[service.Id]))
+            .GroupBy(pair => pair.Alias, pair => pair.Upstream))
+            ByAlias[new IPEndPoint(IPAddress.Parse(same.Key.Address), same.Key.Port)] = new(same.Key, [.. same]);
         foreach (var caller in config.Callers)
             foreach (var address in caller.Addresses)
                 Callers[IPAddress.Parse(address)] = caller;
@@ -45,6 +49,8 @@ internal sealed class ProxyTable
     public string AcmeThumbprint { get; }
 
     public Dictionary<IPAddress, Upstream> ByVirtualAddress { get; } = [];
+
+    public Dictionary<IPEndPoint, MeshAliasTarget> ByAlias { get; } = [];
 
     public Dictionary<IPAddress, ProxyCaller> Callers { get; } = [];
 

@@ -196,6 +196,9 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     }
 
     private BackendQuery Query(long now) => new(
-        exchange.Port == 0, _tried, exchange.Upstream!.Service.BySource ? StableHash.Of(exchange.Client.Text) : null,
+        exchange.Port == 0, _tried,
+        exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true }
+            ? StableHash.Of(exchange.Client.Text)
+            : null,
         now);
 }

@@ -1,0 +1,27 @@
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Proxy.Upstreams;
+
+namespace Orchestrator.Proxy.Matching;
+
+/// <summary>The services behind one port of a service name.</summary>
+internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> upstreams)
+{
+    private uint _requests;
+
+    public MeshAlias Alias => alias;
+
+    /// <summary>Each service gets requests in proportion to its ready tasks.</summary>
+    public Upstream Choose(string client)
+    {
+        var tasks = 0;
+        foreach (var upstream in upstreams)
+            tasks += upstream.Service.Tasks.Length;
+        var turn = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
+        var index = (int)(turn % (ulong)Math.Max(tasks, 1));
+        foreach (var upstream in upstreams)
+            if ((index -= upstream.Service.Tasks.Length) < 0)
+                return upstream;
+        return upstreams[0];
+    }
+}
