@@ -43,7 +43,7 @@ public sealed class ServiceNameDnsTests
     [TestCase($"WEB.{Zone}")]
     public void A_service_name_hides_a_service_until_it_is_removed(string query)
     {
-        var own = _plane.State.Service(Service("web"))!.VirtualAddresses[0].Address;
+        var own = AddressOf(Service("web"));
         Assert.That(Resolve(query), Is.EqualTo(own));
         var address = AddName("web");
         Assert.That(Resolve(query), Is.EqualTo(address));
@@ -137,7 +137,7 @@ public sealed class ServiceNameDnsTests
 
         _plane.Apply(Change.Update(_plane.State.NetworkNamed("net")! with { SharedWith = ["blue"] }));
         var name = AddName("db", spec => spec with { Services = ["app"] }, "blue");
-        var service = _plane.State.Service(Service("api", space: "blue"))!.VirtualAddresses[0].Address;
+        var service = AddressOf(Service("api", space: "blue"));
         Assert.That((Resolve("db.blue"), Resolve("db.blue.svc.cluster.local"), Resolve("api.blue.svc")), Is.EqualTo((name, name, service)));
         Assert.That((Resolve("db"), Resolve($"db.{Zone}"), Resolve("app-0.db.blue.svc.cluster.local")), Is.EqualTo((Forwarded, Unknown, Unknown)));
     }
@@ -191,6 +191,8 @@ public sealed class ServiceNameDnsTests
                 Networks = [new NetworkAttachment { Network = "net-net" }],
             },
         });
+
+    private string AddressOf(ServiceId service) => _plane.State.Service(service)!.VirtualAddresses[0].Address;
 
     private string Start(ServiceId service, string id, TaskState state = TaskState.Running, string node = "two") =>
         _plane.AddNetworkedTask(service, id, node, state).Addresses[0].Address;

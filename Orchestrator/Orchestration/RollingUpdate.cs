@@ -26,9 +26,6 @@ internal static class RollingUpdate
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
         ServiceTask[] leaving = [.. plan.Wanted.Where(progress.IsLeaving)];
-        // The surplus slots of an ordered service are about to be removed.
-        if (plan.IsOrdered && progress.SurplusSlots() is { Count: > 0 } surplus)
-            leaving = Array.FindAll(leaving, task => !surplus.Contains(task.Slot));
         if (leaving.Length == 0)
             return;
         var parallelism = progress.Policy.Parallelism == 0 ? int.MaxValue : (long)progress.Policy.Parallelism;
@@ -43,6 +40,9 @@ internal static class RollingUpdate
             ? HeldResources.ToRelease(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
             : [];
         var room = parallelism - underWay;
+        // An ordered service scales down first, so that it misses only one member at a time.
+        if (plan.IsOrdered && Scaling.IsRemoving(plan))
+            room = 0;
         var followed = new HashSet<TaskSlot>();
         // Slots that do not run lose nothing: they go first.
         foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At)
@@ -307,10 +307,6 @@ internal sealed class UpdateProgress
 
     /// <summary>It may wait for a lower slot, whose update must therefore not wait for it.</summary>
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
-
-    /// <summary>The highest slots, as far as there are more than replicas.</summary>
-    public HashSet<int> SurplusSlots() => [.. _plan.Wanted.Select(task => task.Slot).Distinct().Order()
-        .Skip((int)Math.Min(_service.Spec.Mode.Replicas, int.MaxValue))];
 
     /// <summary>Its slot is not through yet: the next one waits for it.</summary>
     public bool IsMoving(ServiceTask task)

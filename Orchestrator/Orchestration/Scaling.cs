@@ -28,6 +28,11 @@ internal static class Scaling
             Shrink(plan, Victims(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
     }
 
+    /// <summary>A task of a removed slot has not stopped yet.</summary>
+    public static bool IsRemoving(TaskPlan plan) => plan.Tasks.Any(
+        task => task is { Desired: TaskState.Remove, Status.State: >= TaskState.Starting }
+            && RollingUpdate.IsStopping(plan.State, task));
+
     /// <summary>The members of a database cluster, which have data or numbered host names, are 1 to N.</summary>
     private static bool KeepsNumbers(TaskPlan plan, Service service) =>
         service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
@@ -40,9 +45,7 @@ internal static class Scaling
     private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)
     {
         var surplus = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
-        var isBusy = plan.Tasks.Any(task => task is { Desired: TaskState.Remove, Status.State: >= TaskState.Starting }
-            && RollingUpdate.IsStopping(plan.State, task));
-        Shrink(plan, [.. surplus[true], .. surplus[false].TakeLast(isBusy ? 0 : 1)]);
+        Shrink(plan, [.. surplus[true], .. surplus[false].TakeLast(IsRemoving(plan) ? 0 : 1)]);
     }
 
     /// <summary>A task in each of so many slots: what a look finds nearly always.</summary>
