@@ -107,6 +107,8 @@ internal sealed class DnsLabTests
         await ReachesAsync(1, first, "db-1.peers.default.svc.cluster.local", "db-1");
         await ReachesAsync(1, first, "shop.default:8000", "db-0");
         await ReachesAsync(1, _task, "shop:8000", "db-1");
+        await SwarmnetAsync("service-name create outside --network net --external-name client.lab.test");
+        await Eventually.Get("the CNAME's address", () => ShellAsync(1, first, "ping -4 -c1 outside"), seen => seen.Contains(Outside));
 
         // The kernel limits the length of a domain name.
         var subdomain = new string('s', 60);
@@ -115,6 +117,19 @@ internal sealed class DnsLabTests
         Assert.That(
             (await ShellAsync(1, await DockerAsync(1, "ps -q -f name=^long"), "hostname -f")).Trim(),
             Is.EqualTo($"long.{subdomain}.default.svc.cluster.local"));
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task No_request_to_a_service_name_fails_during_a_rolling_update()
+    {
+        await SwarmnetAsync("service-name create front --network net --service web --port 8000:80");
+        await SwarmnetAsync($"service create --quiet --no-resolve-image --name web --network net --replicas 2 --ready-tcp 80 {Image}");
+        var requests = ShellAsync(
+            1, _task, "while [ ! -e /tmp/stop ]; do timeout 10 wget -qO- http://front:8000/ok || echo failed; done | sort -u");
+        await SwarmnetAsync("service update --quiet --force --no-resolve-image web");
+        await ShellAsync(1, _task, "mkdir -p /tmp; touch /tmp/stop");
+        Assert.That((await requests).Trim(), Is.EqualTo("ok"));
     }
 
     private Task<string> FarAddressAsync() => DockerAsync(2, "inspect -f {{.NetworkSettings.Networks.net.IPAddress}} far");
