@@ -166,6 +166,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 OwnPorts = isForItself ? [.. task.HostPorts, .. task.IngressPorts] : [],
                 Namespace = task.Namespace,
                 NodeNetwork = task.NodeNetwork,
+                Domain = IdentityOptions.DomainOf(task),
                 Devices = GrantedResources.DevicesOf(task.Granted),
                 LogDriver = task.Template.LogDriver,
                 Shared = SourcesOf(task),

@@ -24,6 +24,7 @@ using Orchestrator.Api.Placements;
 using Orchestrator.Api.Quotas;
 using Orchestrator.Api.Secrets;
 using Orchestrator.Api.ServiceAccounts;
+using Orchestrator.Api.ServiceNames;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tasks;
@@ -87,6 +88,7 @@ public static class ApiApplication
         new TaskAccessEndpoints(context).Map(app);
         new ClusterImageEndpoints(context).Map(app);
         new NetworkEndpoints(context).Map(app);
+        new ServiceNameEndpoints(context).Map(app);
         new TaskFileEndpoints(context, FileKind.Secret).Map(app);
         new TaskFileEndpoints(context, FileKind.Config).Map(app);
         new FileVersionEndpoints(context, FileKind.Secret).Map(app);

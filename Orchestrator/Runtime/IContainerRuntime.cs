@@ -127,6 +127,9 @@ public sealed record RuntimeTask(
     /// <summary>The host's file that is to be its <c>/etc/resolv.conf</c>; empty: the runtime's own.</summary>
     public string ResolverFile { get; init; } = "";
 
+    /// <summary>What follows the host name in its full name; empty for nothing.</summary>
+    public string Domain { get; init; } = "";
+
     /// <summary>Its secrets and configs; null when it has none.</summary>
     public TaskFolder? Files { get; init; }
 

@@ -281,6 +281,7 @@ internal static class NodeFilters
         !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
+        : !Can(AgentAbilities.ServiceNames, group, candidate) ? "service names"
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
             group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies);
 

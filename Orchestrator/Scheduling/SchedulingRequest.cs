@@ -38,6 +38,7 @@ internal sealed class SchedulingRequest
         Restrictions = spec.Restrictions | (state.Service(service)?.Spec.Restrictions ?? HostRestrictions.None);
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
         Needs |= GatewayNeeds.Of(state, state.Service(service)?.Spec ?? spec, Networks);
+        Needs |= ServiceNameNeeds.Of(state, Networks);
         Dependencies = Model.Dependencies.Of(spec);
         Strategy = ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>

@@ -76,6 +76,8 @@ public static class Claim
         ServiceRevision revision => OfSources(revision.Spec, revision.Key),
         ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),
         AttachedContainer container => OfAddresses([container.Address]),
+        ServiceNameRecord { Address: { } address } => OfAddresses([address]),
+        ServiceNameRecord name => [OnNetwork(name.Spec.Network) + name.Id],
         StandaloneContainer container => RouteIndex.ClaimsOf(container),
         _ => [],
     };

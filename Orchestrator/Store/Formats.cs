@@ -60,9 +60,9 @@ public static class Formats
     {
         var format = Math.Max(transaction.Format, Lowest);
         foreach (var change in transaction.Changes)
-            format = Math.Max(format, change.Value is INamespaced { Namespace.Length: > 0 }
-                ? Teams
-                : StoredKinds.Of(change.Table).RequiredFormat(change.Value));
+            format = Math.Max(
+                change.Value is INamespaced { Namespace.Length: > 0 } ? Math.Max(format, Teams) : format,
+                StoredKinds.Of(change.Table).RequiredFormat(change.Value));
         return format;
     }
 
@@ -106,7 +106,7 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
-        { Status.Containers.IsEmpty: false } => Pods,
+        { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Pods,
         { Status.Detected: not null } => Gateway,
         { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Lifecycle,
         { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Lifecycle,

@@ -115,8 +115,11 @@ internal static class StoredKinds
 
     public static readonly StoredKind<InternalCa> InternalCas = new(Table.InternalCas, "internal CA", Formats.Gateway);
 
-    public static readonly StoredKind<ServiceNameRecord> ServiceNames =
-        new(Table.ServiceNames, "service name", Formats.Pods);
+    public static readonly StoredKind<ServiceNameRecord> ServiceNames = new(
+        Table.ServiceNames, "service-name", Formats.Pods)
+    {
+        Events = EventRules.Lifecycle<ServiceNameRecord>(name => name.Spec.Name),
+    };
 
     public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume move", Formats.Pods);
 

@@ -120,6 +120,7 @@ public sealed class OpenApiTests
             Change.Create(node),
             Change.Create(new DomainCertificate { Host = "web", Source = CertificateSource.Internal }),
             Change.Create(InternalAuthority.Create(ApiHost.Now().CreatedAt)),
+            Change.Create(new ServiceNameRecord { Id = "name1", Spec = new() { Name = "web", DnsName = "web", Network = new("net1") } }),
             Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));
         await _host.PostAsync("/services/create", """

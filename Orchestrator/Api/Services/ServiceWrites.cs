@@ -42,7 +42,7 @@ internal static class ServiceWrites
     {
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
-            spec = spec with { Name = ServiceNames.Of(id.Value) };
+            spec = spec with { Name = GeneratedNames.Of(id.Value) };
         spec = spec with { Namespace = manager.Namespace };
         SpecValidator.Check(spec);
         spec = ImageCatalog.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);

@@ -75,7 +75,8 @@ internal sealed class TaskMapper(StateSnapshot state)
         if (task.Status.Error.Length > 0)
             return task.Status.Error;
         if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
-            && state.Service(task.ServiceId) is { } service && StartGate.ReasonToWait(state, service) is { } waits)
+            && state.Service(task.ServiceId) is { } service
+            && (StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)) is { } waits)
             return waits;
         return task.Eviction?.Reason ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
     }

@@ -11,6 +11,7 @@ using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Commands.ServiceAccounts;
+using Orchestrator.Cli.Commands.ServiceNames;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Commands.Swarm;
@@ -69,6 +70,17 @@ internal static class Catalog
                     {
                         Aliases = ["hook"], Build = DeployWebhookCommand.Build,
                     },
+                ],
+            },
+            new("service-name", "Manage DNS names with port maps over services", CommandTopic.Resource)
+            {
+                Children =
+                [
+                    new("create", "Create a service name") { Build = ServiceNameWriteCommands.BuildCreate },
+                    new("ls", "List service names") { Aliases = ["list"], Build = ServiceNameCommands.BuildList },
+                    new("inspect", "Show the details of service names") { Build = ServiceNameCommands.BuildInspect },
+                    new("update", "Change a service name") { Build = ServiceNameWriteCommands.BuildUpdate },
+                    new("rm", "Remove service names") { Aliases = ["remove"], Build = ServiceNameCommands.BuildRemove },
                 ],
             },
             new("network", "Manage networks", CommandTopic.Resource)

@@ -12,10 +12,13 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
     private long _weight;
 
     public YamlMap Apply(YamlMap file) => new(
-        [.. file.Entries.Select(entry => IsExtension(entry.Key) ? entry : Apply(entry))], file.Place);
+        [.. file.Entries.Select(entry => IsUnread(entry.Key) ? entry : Apply(entry))], file.Place);
 
     /// <summary>What people keep for themselves; where it is used by an anchor, its variables count there.</summary>
     public static bool IsExtension(string key) => key.StartsWith("x-", StringComparison.Ordinal);
+
+    /// <summary>A top-level extension other than our own, which is an ordinary section.</summary>
+    public static bool IsUnread(string key) => IsExtension(key) && key != "x-swarmnet-names";
 
     private YamlValue Apply(YamlValue value) => value switch
     {

@@ -91,7 +91,7 @@ internal sealed class ProjectReader
     {
         foreach (var section in included.Entries)
         {
-            if (section.Value is not YamlMap others || Interpolation.IsExtension(section.Key))
+            if (section.Value is not YamlMap others || Interpolation.IsUnread(section.Key))
                 continue;
             var own = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Place);
             var there = own.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyPlace, StringComparer.Ordinal);

@@ -39,6 +39,7 @@ internal static class ContainerMapper
             ExposedPorts = ExposedPorts([.. task.HostPorts, .. SharesNetwork(task) ? [] : task.OwnPorts]),
             HostConfig = Host(task, api),
         };
+        TaskDomain.AddTo(body, task);
         return EngineSecurity.AddTo(body, task);
     }
 

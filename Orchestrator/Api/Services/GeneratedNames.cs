@@ -1,7 +1,7 @@
 namespace Orchestrator.Api.Services;
 
 /// <summary>Names for services that come without one.</summary>
-internal static class ServiceNames
+internal static class GeneratedNames
 {
     private static readonly string[] Adjectives =
     [
