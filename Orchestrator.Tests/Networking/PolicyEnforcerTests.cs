@@ -46,6 +46,13 @@ public sealed class PolicyEnforcerTests
         var attached = await lab.StartAsync(1, service: "", "one");
         Assert.That(await RouterLab.AskAsync(attached.Space, db.Address, 80), Is.EqualTo(Refused), "an attached container");
 
+        SetPolicy(lab, "db", Allow() with { OpenPorts = [80] });
+        await lab.TellAsync(lab.Hosts[0]);
+        Assert.That(await RouterLab.AskAsync(attached.Space, db.Address, 80), Does.StartWith("db.11 sees"), "an open port");
+        SetPolicy(lab, "db", Allow(("web", 80)) with { OpenPorts = [81] });
+        await lab.TellAsync(lab.Hosts[0]);
+        Assert.That(await RouterLab.AskAsync(attached.Space, db.Address, 80), Is.EqualTo(Refused), "another open port");
+
         var early = await lab.StartAsync(2, "web", "one");
         var listed = early.Row;
         early.Row = listed with { Addresses = [] };

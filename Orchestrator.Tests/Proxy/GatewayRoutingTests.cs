@@ -34,6 +34,11 @@ internal sealed class GatewayRoutingTests
             Assert.That((await rig.RawGetAsync(target, host: host)).Split("\r\n\r\n")[1], Does.Contain(expected), $"{host} {target}");
         Assert.That(rig.Report.Unrouted, Is.EqualTo(4));
 
+        rig.Apply(await AtAsync("rest", "*"), await AtAsync("api2", Host, "/api"));
+        (string Host, string Expected)[] others = [("127.0.0.1", "rest"), ("a.b.test", "rest"), (Host, "no route")];
+        foreach (var (host, expected) in others)
+            Assert.That((await rig.RawGetAsync("/", host: host)).Split("\r\n\r\n")[1], Does.Contain(expected), host);
+
         async Task<ProxyService> AtAsync(string name, string host, string path = "") =>
             Service(name, (await rig.TaskAsync(name)).Spec).At(host, path);
     }

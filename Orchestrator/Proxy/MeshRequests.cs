@@ -30,7 +30,7 @@ internal static class MeshRequests
 
     private static bool IsAllowed(NetworkPolicy? policy, ProxyCaller? caller, int port)
     {
-        if (policy is not { RestrictsCallers: true })
+        if (policy is not { RestrictsCallers: true } || policy.OpenPorts.Contains(port))
             return true;
         foreach (var allowed in policy.AllowFrom)
             if (allowed.Service == caller?.Service && (allowed.Port == 0 || allowed.Port == port))

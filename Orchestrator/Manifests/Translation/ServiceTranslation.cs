@@ -29,8 +29,6 @@ internal sealed class ServiceTranslation
             spec.Error("at least one port is required");
         Backends = isExternal ? [] : Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(Map)];
-        foreach (var twice in Ports.GroupBy(port => (port.Protocol, port.Port)).Where(group => group.Count() > 1))
-            twice.Last().Field.Error($"port {twice.Key.Port}/{twice.Key.Protocol} is listed twice");
         Name = new PlannedServiceName(new ServiceNameSpecDto
         {
             Name = ObjectNames.OfService(set.Prefixed(source.Name)),
@@ -52,6 +50,8 @@ internal sealed class ServiceTranslation
             BySource = spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal,
             ExternalName = isExternal ? spec["externalName"].Text : null,
         }, source.Root.Place);
+        if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
+            spec.Error(problem);
     }
 
     public KubernetesObject Source { get; }

@@ -49,7 +49,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
 
         """;
 
-    private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6"];
+    private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6", "open"];
 
     internal static CallerFilter Of(NetworkView view, ImmutableArray<PolicedTask> tasks)
     {
@@ -68,6 +68,8 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
             filter.Services.Add(id);
             foreach (var address in callees.SelectMany(task => task.Addresses))
                 filter.Add("guarded", "", address, $"{address}", $"goto to_{id}");
+            foreach (var port in callees.First().Policy.OpenPorts)
+                filter.Elements.Add(new RuleElement($"{Table} open_{id}", $"{port}", ""));
             foreach (var caller in callees.First().Policy.AllowFrom)
                 foreach (var address in addresses[caller.Service])
                     if (caller.Port == 0)
@@ -112,10 +114,13 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
           set any6_{{id}} { type ipv6_addr; }
           set port4_{{id}} { type ipv4_addr . inet_service; }
           set port6_{{id}} { type ipv6_addr . inet_service; }
+          set open_{{id}} { type inet_service; }
           chain to_{{id}} {
             ct original ip saddr @any4_{{id}} accept
             ct original ip6 saddr @any6_{{id}} accept
             meta l4proto != { tcp, udp, sctp } goto deny
+            ct direction original th dport @open_{{id}} accept
+            ct direction reply th sport @open_{{id}} accept
             ct direction original ip saddr . th dport @port4_{{id}} accept
             ct direction original ip6 saddr . th dport @port6_{{id}} accept
             ct direction reply ip daddr . th sport @port4_{{id}} accept

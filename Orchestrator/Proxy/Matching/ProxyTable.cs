@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Proxy.Connections;
 using Orchestrator.Proxy.Upstreams;
 
@@ -70,8 +71,12 @@ internal sealed class ProxyTable
     /// <summary>A path is interpreted, and may be refused, only if its host has routes with a prefix.</summary>
     public (GatewayRoute? Route, bool HasDotSegment) Match(ReadOnlySpan<char> host, string target)
     {
-        var match = Match(Hosts.Exact(host), target);
-        return match is (null, false) ? Match(Hosts.Wildcard(host), target) : match;
+        var exact = Hosts.Exact(host);
+        var match = Match(exact, target);
+        // A host with routes of its own never falls through to *, which may belong to another namespace.
+        return match is (null, false)
+            ? Match(Hosts.Wildcard(host) ?? (exact is null ? Hosts.Exact(DomainName.Any) : null), target)
+            : match;
     }
 
     private static (GatewayRoute? Route, bool HasDotSegment) Match(PathTable? paths, string target) =>
