@@ -11,7 +11,7 @@ public sealed class ManifestSchemaTests
     private const string Marker = "<!-- Generated from the schema: run ManifestSchemaTests with REWRITE=1. -->\n";
 
     internal static byte[] Sample =>
-        File.ReadAllBytes(Path.Join(SourceTree.Root, "Orchestrator.Tests/Testdata/Manifests/every-field.yaml"));
+        File.ReadAllBytes(Path.Join(SourceTree.RootDirectory, "Orchestrator.Tests/Testdata/Manifests/every-field.yaml"));
 
     [Test]
     public void Every_translated_field_is_read_and_gives_valid_requests()
@@ -60,7 +60,7 @@ public sealed class ManifestSchemaTests
             foreach (var rules in type.Rules.GroupBy(rule => (rule.Support, Details: Details(rule))))
                 text.Append($"| {type.Name} | `{string.Join(", ", rules.Select(rule => rule.Name)).Replace(", ", "`, `")}` "
                     + $"| {Word(rules.Key.Support)} | {rules.Key.Details} |\n");
-        var path = Path.Join(SourceTree.Root, "docs/kubernetes-fields.md");
+        var path = Path.Join(SourceTree.RootDirectory, "docs/kubernetes-fields.md");
         var parts = File.ReadAllText(path).Split(Marker);
         if (Environment.GetEnvironmentVariable("REWRITE") == "1")
             File.WriteAllText(path, parts[0] + Marker + text);

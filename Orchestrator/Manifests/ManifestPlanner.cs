@@ -29,7 +29,7 @@ public static class ManifestPlanner
             volumes.ReportUnclaimed();
         }
         if (!problems.HasErrors)
-            foreach (var one in objects.Where(one => !one.IsSkipped))
+            foreach (var one in objects.Where(one => !problems.WasSkipped(one.Root.Value!)))
                 SchemaCheck.ReportUnread(one.Root, one.Kind, problems);
         return new ManifestPlan(plans.ToImmutable(), problems.Finish(input.Manifests.SelectMany(one => one.Warnings)));
     }
@@ -66,8 +66,7 @@ public static class ManifestPlanner
                 root.Error($"is not supported: {rule.Note}");
                 return false;
             case { Support: FieldSupport.Warned } rule:
-                root.Warn($"has no effect: {rule.Note}");
-                one.IsSkipped = true;
+                root.Skip($"has no effect: {rule.Note}");
                 return one.Kind == "HorizontalPodAutoscaler";
             case var rule when !rule.Versions.Contains(version):
                 root["apiVersion"].Error($"{Shown.Short(version)} is not supported: use {rule.Versions[0]}");

@@ -73,6 +73,13 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
 
     public void Warn(string text) => problems.Warn(place, Subject, text);
 
+    /// <summary>Warns that the value is not translated, so that its fields need no warnings.</summary>
+    public void Skip(string text)
+    {
+        Warn(text);
+        problems.MarkSkipped(value!);
+    }
+
     private string Subject => path.Length == 0 ? owner : $"{owner}: {path}";
 
     private static long? ParseOctal(string text) =>

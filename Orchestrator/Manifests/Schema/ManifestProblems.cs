@@ -8,6 +8,7 @@ internal sealed class ManifestProblems
 {
     private readonly ProblemList _problems = new();
     private readonly HashSet<YamlValue> _read = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<YamlValue> _skipped = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>By text: a warning that applies to many objects is shown once.</summary>
     private readonly OrderedDictionary<string, OrderedDictionary<string, ComposePlace>> _warnings = [];
@@ -17,6 +18,10 @@ internal sealed class ManifestProblems
     public void MarkRead(YamlValue value) => _read.Add(value);
 
     public bool WasRead(YamlValue value) => _read.Contains(value);
+
+    public void MarkSkipped(YamlValue value) => _skipped.Add(value);
+
+    public bool WasSkipped(YamlValue value) => _skipped.Contains(value);
 
     public void Error(ComposePlace place, string subject, string text) => _problems.Error(place, $"{subject}: {text}");
 

@@ -95,7 +95,7 @@ internal static class SchemaCheck
 
     private static void ReportUnread(Field map, TypeRules[] types, ManifestProblems problems)
     {
-        foreach (var (key, field) in map.Entries)
+        foreach (var (key, field) in problems.WasSkipped(map.Value!) ? [] : map.Entries)
         {
             if (Find(types, key) is not { Support: FieldSupport.Translated } rule || IsEmpty(field.Value))
                 continue;

@@ -21,11 +21,10 @@ internal static class AllowLists
                 continue;
             if (selected.Any(workload => workload.UsesHostNetwork))
                 spec["podSelector"].Error("selects pods on the host network, whose traffic cannot be filtered");
-            if (selected.Length == 0)
-            {
-                policy.IsSkipped = true;
+            if (selected.Length == 0 && set.IsIncremental)
+                policy.Root.Skip("selects no workload yet");
+            else if (selected.Length == 0)
                 set.Unresolved(spec["podSelector"], "selects no workload");
-            }
             foreach (var workload in selected)
                 if (!policies.TryAdd(workload, [policy]))
                     policies[workload].Add(policy);

@@ -14,7 +14,7 @@ internal static class DisruptionBudgets
                 spec.Error("minAvailable and maxUnavailable are mutually exclusive");
             var selected = selector.Exists ? set.Select(LabelSelector.Of(selector)) : [];
             if (selected.Length == 0)
-                budget.Skip("has no effect: it selects no workload");
+                budget.Root.Skip("has no effect: it selects no workload");
             foreach (var workload in selected.Where(workload => !workload.IsJob))
             {
                 var replicas = workload.Replicas;

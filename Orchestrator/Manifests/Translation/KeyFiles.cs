@@ -3,6 +3,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Compose;
 using Orchestrator.Compose.Reading;
 using Orchestrator.Manifests.Schema;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Manifests.Translation;
@@ -16,7 +17,6 @@ internal sealed class KeyFiles
     public const string Secret = "Secret";
     public const string ConfigMap = "ConfigMap";
 
-    private const string AllowEmptyLabel = "swarmnet.allow-empty";
     private const int MaxKeyLength = 253;
 
     private readonly ObjectSet _set;
@@ -134,7 +134,8 @@ internal sealed class KeyFiles
     private TaskFileSpecDto Request(KeyFile file, KubernetesObject owner, byte[] data) => new()
     {
         Name = file.Name,
-        Labels = data.Length > 0 ? _set.LabelsOf(owner) : _set.LabelsOf(owner).SetItem(AllowEmptyLabel, "true"),
+        Labels = data.Length > 0 ? _set.LabelsOf(owner)
+            : _set.LabelsOf(owner).SetItem(FileLabels.AllowEmpty, "true"),
         Data = data,
     };
 }

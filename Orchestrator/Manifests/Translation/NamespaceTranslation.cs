@@ -57,7 +57,7 @@ internal static class NamespaceTranslation
         {
             if (source.Spec["suspend"].IsOn)
             {
-                source.Skip("the job is suspended, so it is not created");
+                source.Root.Skip("the job is suspended, so it is not created");
                 continue;
             }
             var name = ObjectNames.OfService(set.Prefixed(source.Name));

@@ -18,15 +18,6 @@ internal sealed class KubernetesObject(string kind, string name, string space, F
     public ImmutableSortedDictionary<string, string> Labels { get; } = root["metadata"]["labels"].Map;
 
     public Field Annotations { get; } = root["metadata"]["annotations"];
-
-    /// <summary>A warning has said that it is not deployed, so its fields need none.</summary>
-    public bool IsSkipped { get; set; }
-
-    public void Skip(string reason)
-    {
-        root.Warn(reason);
-        IsSkipped = true;
-    }
 }
 
 /// <summary>The objects of one namespace, and the workloads that are planned from them.</summary>

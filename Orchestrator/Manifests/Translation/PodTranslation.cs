@@ -44,7 +44,6 @@ internal static class PodTranslation
         spec.StopGracePeriod = (pod["terminationGracePeriodSeconds"].Number ?? DefaultGraceSeconds) * Quantity.Nano;
         // As container labels, a changed checksum annotation replaces the tasks, which charts rely on.
         spec.Labels = workload.PodAnnotations.Map.SetItems(workload.PodLabels);
-        volumes.ReportUnused();
         Networking(workload, spec);
         SharedOptions(workload, main);
         _ = pod["os"]["name"]; // the schema allows only linux

@@ -14,11 +14,12 @@ internal sealed class PodVolumes
 
     private readonly Workload _workload;
     private readonly OrderedDictionary<string, Source> _sources = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _mounted = new(StringComparer.Ordinal);
 
     public PodVolumes(Workload workload, ObjectSet set, KeyFiles files, VolumeClaims claims)
     {
         _workload = workload;
+        var mounted = workload.Containers.SelectMany(container => container["volumeMounts"].Items)
+            .Select(use => use["name"].Text!).ToHashSet(StringComparer.Ordinal);
         foreach (var volume in workload.Pod["volumes"].Items)
         {
             var name = volume["name"];
@@ -26,16 +27,24 @@ internal sealed class PodVolumes
                 name.Error($"use at most {MaxNameLength} lower-case letters, digits and hyphens");
             if (volume.Entries.Count(entry => entry.Field.Exists) > 2)
                 volume.Error("set only one type of volume");
+            // As in Kubernetes, the Secret of a volume that no container mounts need not exist.
+            if (!mounted.Contains(name.Text!))
+            {
+                volume.Skip("has no effect: no container mounts it");
+                continue;
+            }
             var projected = ProjectedFiles.Of(volume, workload, set, files);
             var source = new Source(volume, projected is null ? MountOf(volume, claims) : null, projected);
             if (!_sources.TryAdd(name.Text!, source))
                 name.Error($"another volume is named {Shown.Short(name.Text!)}");
         }
         foreach (var template in workload.Spec["volumeClaimTemplates"].Items)
-            if (template["metadata"]["name"].Text is { } name)
+            if (template["metadata"]["name"].Text is not { } name)
+                template["metadata"].Error("the field name is required");
+            else if (mounted.Contains(name))
                 _sources[name] = new Source(template, claims.OfTemplate(template, workload), null);
             else
-                template["metadata"].Error("the field name is required");
+                template.Skip("has no effect: no container mounts it");
     }
 
     /// <returns>null if there are none</returns>
@@ -48,7 +57,6 @@ internal sealed class PodVolumes
         foreach (var use in container["volumeMounts"].Items.OrderBy(use => TargetOf(use).Length))
         {
             var (name, target, subPath) = (use["name"].Text!, TargetOf(use), RelativePath.Of(use["subPath"]));
-            _mounted.Add(name);
             if (!targets.Add(target))
                 use["mountPath"].Error($"another volume is mounted at {Shown.Short(target)}");
             foreach (var hidden in files.Keys.Where(path => RelativePath.Below(path, target) is not null).ToArray())
@@ -63,13 +71,6 @@ internal sealed class PodVolumes
         foreach (var (path, file) in files)
             references.Add(file.File, path, file.Mode);
         return mounts.Count > 0 ? mounts : null;
-    }
-
-    public void ReportUnused()
-    {
-        foreach (var (name, source) in _sources)
-            if (!_mounted.Contains(name))
-                source.Field.Warn("has no effect: no container mounts it");
     }
 
     private static string TargetOf(Field use) =>

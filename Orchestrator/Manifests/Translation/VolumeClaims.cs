@@ -40,7 +40,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
     public void ReportUnclaimed()
     {
         foreach (var volume in all.Except(_mounted))
-            volume.Skip("has no effect: no workload mounts a claim that matches it");
+            volume.Root.Skip("has no effect: no workload mounts a claim that matches it");
     }
 
     private static bool IsFor(KubernetesObject volume, KubernetesObject claim) => volume.Spec["claimRef"] is var to
@@ -150,7 +150,7 @@ internal sealed class VolumeClaims
     public void ReportUnused()
     {
         foreach (var claim in _bound.Keys.Except(_mounted))
-            claim.Skip("no workload mounts it; its volume is created with the first one that does");
+            claim.Root.Skip("no workload mounts it; its volume is created with the first one that does");
     }
 
     /// <summary>Like a Kubernetes volume, it starts empty whatever the image has there, and anyone can write.</summary>
