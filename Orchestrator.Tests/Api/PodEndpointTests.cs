@@ -162,9 +162,10 @@ public sealed class PodEndpointTests
     public async Task Settings_without_the_expected_effect_get_warnings()
     {
         var created = Expect(201, await _host.PostAsync("/services/create",
-            Spec("app", Scratch("data"), Pod(Sidecar("log", Volume("data") + "," + Label("ready.tcp", "80"))))));
+            Spec("app", Scratch("data"), Pod(Sidecar("log", Volume("data") + ""","StopGracePeriod":5, """ + Label("ready.tcp", "80"))))));
         Assert.That(created.Json["Warnings"]!.ToJsonString(),
-            Does.Contain("container log: container label swarmnet.ready.tcp has no effect").And.Contain("data names both"));
+            Does.Contain("container log: container label swarmnet.ready.tcp has no effect").And.Contain("data names both")
+                .And.Contain("container log: the stop grace period has no effect"));
     }
 
     [Test]

@@ -37,6 +37,9 @@ internal static class SpecWarnings
             .Where(key => NodeAttribute.FindPrefixed(key.Trim()) is null)
             .Select(key => $"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
                 + $"label of the node, write node.labels.{key}"));
+        warnings.AddRange(spec.Template.PodContainers().Where(member => member.Container.StopGracePeriod is not null)
+            .Select(member => $"container {member.Name}: the stop grace period has no effect; all containers stop "
+                + "within that of the main container"));
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
