@@ -106,7 +106,7 @@ internal sealed record ServiceRoutes
 
     /// <summary>Other replicas are no substitute for such a task: its peers need its name and its route.</summary>
     private static bool HasData(StateSnapshot state, ServiceTask task, Node node) =>
-        WritableMounts.Of(state.SpecOf(task).Template.Container).Any()
+        WritableMounts.Of(state.SpecOf(task).Template).Any()
         || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(node));
 
     /// <summary>

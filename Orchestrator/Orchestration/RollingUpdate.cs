@@ -240,9 +240,9 @@ internal sealed class UpdateProgress
         return successors;
     }
 
-    /// <inheritdoc cref="WritableMounts.NeedSingleWriter"/>
+    /// <inheritdoc cref="WritableMounts.NeedSingleWriter(TaskTemplate, UpdateOrder?)"/>
     public bool IsSingleWriter(ServiceTask task) =>
-        WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template.Container, Policy.Order);
+        WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
 
     /// <summary>The two of a slot never run together.</summary>
     public bool StopsFirst(ServiceTask leaving) => ServiceOptions.Exclusive.Of(_service.Spec)

@@ -22,7 +22,7 @@ internal static class Scaling
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MostAtOnce));
         // Slots with data keep their numbers: the members of a database cluster are 1 to N.
         else if (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
-            && service.Spec.Template.Container.Mounts.Any(
+            && service.Spec.Template.AllMounts().Any(
                 mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)))
             Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
         else

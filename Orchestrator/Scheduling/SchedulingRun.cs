@@ -170,7 +170,7 @@ internal sealed class SchedulingRun(
             _grants.Add(at, grant);
         if (!group.Request.Networks.IsEmpty)
             _addresses.Add(at, networks.Take(group.Request.Networks));
-        if (!group.Request.Spec.Template.Container.Mounts.IsEmpty)
+        if (group.Request.Spec.Template.HasMounts())
             _volumes.Add(at, Volumes.Bind(tasks[at], node.Node));
         if (needed is not null)
             _preemptions.Keep(node, needed);

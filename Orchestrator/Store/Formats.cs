@@ -60,9 +60,9 @@ public static class Formats
     {
         var format = Math.Max(transaction.Format, Lowest);
         foreach (var change in transaction.Changes)
-            format = Math.Max(format, change.Value is INamespaced { Namespace.Length: > 0 }
-                ? Teams
-                : StoredKinds.Of(change.Table).RequiredFormat(change.Value));
+            format = Math.Max(
+                change.Value is INamespaced { Namespace.Length: > 0 } ? Math.Max(format, Teams) : format,
+                StoredKinds.Of(change.Table).RequiredFormat(change.Value));
         return format;
     }
 
@@ -117,7 +117,7 @@ public static class Formats
 
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
-        { Template.Pod: not null } => Pods,
+        _ when PodFeatures.FirstOf(spec.Template) is not null => Pods,
         { Namespace.Length: > 0 } => Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,

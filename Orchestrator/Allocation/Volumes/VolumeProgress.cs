@@ -27,7 +27,8 @@ internal static class VolumeProgress
                         VolumeAdoption.Adopt(state, draft, task, mount);
                     continue;
                 }
-                if (!volume.IsCreated && (task.Status.Container is not null || VolumeMounts.HasRun(task)))
+                if (!volume.IsCreated && (task.Status.Container is not null || VolumeMounts.HasRun(task)
+                    || task.Status.Containers.Any(container => container.ContainerId.Length > 0)))
                     volume = draft.Put(volume with { IsCreated = true });
                 if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
                     CompleteFailover(state, draft, volume, slot);

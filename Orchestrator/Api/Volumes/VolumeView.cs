@@ -12,7 +12,7 @@ internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly ILookup<(string Name, NodeId? Node), ServiceTask> _tasks = (
         from service in state.Services.Values
-        where state.RevisionsOf(service.Id).Any(revision => !revision.Spec.Template.Container.Mounts.IsEmpty)
+        where state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
         from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
         where VolumeMounts.NeedsVolumes(task)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()

@@ -12,17 +12,17 @@ internal static class VolumeWarnings
     /// <param name="state">without the spec</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
-        if (spec.Template.Container.Mounts.IsEmpty)
+        if (!spec.Template.HasMounts())
             yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
-        foreach (var anonymous in spec.Template.Container.Mounts.Where(mount => old is null
+        foreach (var anonymous in spec.Template.AllMounts().Where(mount => old is null
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
             yield return $"the volume at {anonymous.Target} has no name, so each task starts with an empty one";
         foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(one => one.Name))
         {
-            var previous = old?.Spec.Template.Container.Mounts.FirstOrDefault(
-                other => other.Type == MountType.Volume && other.Source == mount.Source);
+            var previous = old?.Spec.Template.AllMounts().FirstOrDefault(
+                other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
             if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.Plain(name), where);
             if (previous is null && ExcludedCopy(state, spec, name) is { } host)

@@ -81,7 +81,7 @@ public sealed class Explainer
     private SpecialNodes StandingOf(ServiceRevision revision, ServiceTask? task)
     {
         var group = _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
-        if (revision.Spec.Template.Container.Mounts.IsEmpty)
+        if (!revision.Spec.Template.HasMounts())
             return group;
         task ??= _state.TasksOf(revision.ServiceId).Values
             .Where(one => one.Revision == revision.Number && _state.IsUnplaced(one)).MinBy(one => one.Slot)

@@ -23,7 +23,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private HashSet<ServiceId> WithStatefulSidecars => field ??=
     [
         .. from service in state.Services.Values
-           where service.Spec.Template.Container.Mounts.Any(VolumeMounts.IsLocal)
+           where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
            from dependency in Dependencies.Of(service.Spec)
            let source = state.In(service.Namespace).ServiceMeant(dependency.Service)
            where source is not null
@@ -32,7 +32,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>Data may restrict where tasks of this spec run.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        !spec.Template.Container.Mounts.IsEmpty || HasStatefulSidecar(service);
+        spec.Template.HasMounts() || HasStatefulSidecar(service);
 
     public DataLocation Locate(ServiceTask task)
     {
@@ -57,7 +57,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
                 required.Add(location);
         }
         if (own.Count == 0 && LastNodeOf(task) is { } lastNode && Dependencies.Of(spec).IsEmpty
-            && (spec.Template.Container.Mounts.Any(VolumeMounts.MayHoldUntrackedData)
+            && (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData)
                 || HasStatefulSidecar(task.ServiceId)))
             own.Add(lastNode);
         own.RemoveAll(node => IsRejectedOn(node, task));
