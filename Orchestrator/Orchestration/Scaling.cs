@@ -37,7 +37,7 @@ internal static class Scaling
     private static bool KeepsNumbers(TaskPlan plan, Service service) =>
         service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
         || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
-            && service.Spec.Template.Container.Mounts.Any(
+            && service.Spec.Template.AllMounts().Any(
                 mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)));
 
     /// <summary>From the highest slot down, each after the last has stopped. Those that never started go at once.

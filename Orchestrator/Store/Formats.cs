@@ -117,7 +117,7 @@ public static class Formats
 
     private static int OfSpec(ServiceSpec spec) => spec switch
     {
-        { Template.Pod: not null } => Pods,
+        _ when PodFeatures.FirstOf(spec.Template) is not null => Pods,
         { Namespace.Length: > 0 } => Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Volumes,

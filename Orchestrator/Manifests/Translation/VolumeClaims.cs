@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Compose.Reading;
 using Orchestrator.Manifests.Schema;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Manifests.Translation;
@@ -50,8 +51,6 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
 /// <summary>The claims of a namespace, and what mounting one means.</summary>
 internal sealed class VolumeClaims
 {
-    private const string WorldWritableLabel = "swarmnet.world-writable";
-
     private readonly ObjectSet _set;
     private readonly PersistentVolumes _volumes;
     private readonly Dictionary<KubernetesObject, KubernetesObject?> _bound = [];
@@ -164,7 +163,7 @@ internal sealed class VolumeClaims
             Labels = new SortedDictionary<string, string>(StringComparer.Ordinal)
             {
                 [StackLabels.Namespace] = _set.Stack,
-                [WorldWritableLabel] = "true",
+                [ContainerOptions.WorldWritableLabel] = "true",
             },
         },
     };
