@@ -168,6 +168,9 @@ public sealed class ManifestTranslationTests
         Refusal(Ingress("", "'/a.*'"), "regular expressions are not supported"),
         Refusal(Deployment() + Policy("policyTypes: [Egress]"), "outbound connections cannot be restricted"),
         Refusal(Deployment() + Service("type: NodePort, ports: [{port: 80}]") + Policy(""), "a published port accepts every client"),
+        Refusal(Claim + Volume("a") + Volume("b"), "is one of several that match"),
+        Refusal(Claim + Claim.Replace("name: data", "name: cache") + Volume("a"), "or matches several claims"),
+        Refusal(Ingress("kubernetes.io/ingress.class: gce-internal", "/"), "list the allowed ones"),
         Refusal("{apiVersion: a.example/v1, kind: Widget, metadata: {name: w}}", "Widget w: the kind is not supported"),
     ];
 
@@ -196,6 +199,33 @@ public sealed class ManifestTranslationTests
 
         Assert.That(result.Stack.Services.Select(service => service.Key), Is.EqualTo(["web"]));
         Assert.That(result.Warnings.Single(), Does.Contain("is not deployed"));
+    }
+
+    [Test]
+    public void Pods_that_a_workload_owns_are_not_deployed() => Assert.That(
+        Translated.Of(Deployment() + "---\n{apiVersion: v1, kind: Pod, metadata: {name: web-1, ownerReferences: "
+            + "[{kind: ReplicaSet, name: web}]}, spec: {containers: [{name: a, image: a}]}}").Stack.Services.Select(one => one.Key),
+        Is.EqualTo(["web"]));
+
+    [Test]
+    public void A_suspended_CronJob_keeps_its_service_without_tasks()
+    {
+        var result = Translated.Of(Encoding.UTF8.GetString(ManifestSchemaTests.Sample).Replace("suspend: false", "suspend: true"));
+
+        Assert.That(result.Stack.Services.Select(one => one.Key), Does.Not.Contain("import"));
+        Assert.That(result.Service("report").Mode!.ReplicatedJob!.TotalCompletions, Is.Zero);
+        Assert.That(result.CheckWithApi, Throws.Nothing);
+    }
+
+    [Test]
+    public void A_host_with_TLS_has_it_for_all_its_backends()
+    {
+        var second = Ingress("", "/api").Replace("name: web", "name: api").Replace("app: web", "app: api")
+            .Replace("  rules:", "  tls: [{hosts: [a.test]}]\n  rules:");
+        var result = Translated.Of(Ingress("", "/") + "\n" + second);
+
+        Assert.That((result.Label("web", "swarmnet.domain.tls"), result.Label("api", "swarmnet.domain.tls")),
+            Is.EqualTo(((string?)null, (string?)null)));
     }
 
     [Test]
@@ -247,6 +277,9 @@ public sealed class ManifestTranslationTests
 
     private static string Service(string spec, string name = "web") =>
         $"---\n{{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{selector: {{app: {name}}}, {spec}}}}}\n";
+
+    private static string Volume(string name) =>
+        $"---\n{{apiVersion: v1, kind: PersistentVolume, metadata: {{name: {name}}}, spec: {{hostPath: {{path: /{name}}}}}}}\n";
 
     private static string Policy(string spec) =>
         $"---\n{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{name: p}}, spec: {{podSelector: {{}}, {spec}}}}}\n";

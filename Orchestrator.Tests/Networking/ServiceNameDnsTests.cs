@@ -55,7 +55,7 @@ public sealed class ServiceNameDnsTests
     [TestCase($"nothing.{Zone}.lab.test", DnsMessages.A, Unknown)]
     [TestCase("nothing.default.svc", DnsMessages.A, Unknown)]
     [TestCase("app.other.svc.cluster.local", DnsMessages.A, Unknown)]
-    [TestCase("cluster.local", 6, Unknown)]
+    [TestCase("nas.cluster.local", DnsMessages.A, Forwarded)]
     [TestCase($"app.{Zone}", 16, "")]
     [TestCase("nothing.default", DnsMessages.A, Forwarded)]
     [TestCase("app.1.default", DnsMessages.A, Forwarded)]
@@ -138,7 +138,7 @@ public sealed class ServiceNameDnsTests
         _plane.Apply(Change.Update(_plane.State.NetworkNamed("net")! with { SharedWith = ["blue"] }));
         var name = AddName("db", spec => spec with { Services = ["app"] }, "blue");
         var service = AddressOf(Service("api", space: "blue"));
-        Assert.That((Resolve("db.blue"), Resolve("db.blue.svc.cluster.local"), Resolve("api.blue.svc")), Is.EqualTo((name, name, service)));
+        Assert.That((Resolve("db.blue"), Resolve("db.blue.svc.cluster.local"), Resolve("api.blue.svc")), Is.EqualTo((Forwarded, name, service)));
         Assert.That((Resolve("db"), Resolve($"db.{Zone}"), Resolve("app-0.db.blue.svc.cluster.local")), Is.EqualTo((Forwarded, Unknown, Unknown)));
     }
 

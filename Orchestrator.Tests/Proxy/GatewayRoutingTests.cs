@@ -38,6 +38,7 @@ internal sealed class GatewayRoutingTests
         (string Host, string Expected)[] others = [("127.0.0.1", "rest"), ("a.b.test", "rest"), (Host, "no route")];
         foreach (var (host, expected) in others)
             Assert.That((await rig.RawGetAsync("/", host: host)).Split("\r\n\r\n")[1], Does.Contain(expected), host);
+        Assert.That(await rig.RawGetAsync("/.well-known/acme-challenge/abc", host: "a.b.test"), Does.Contain("no route"));
 
         async Task<ProxyService> AtAsync(string name, string host, string path = "") =>
             Service(name, (await rig.TaskAsync(name)).Spec).At(host, path);

@@ -114,7 +114,10 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
         if (IsOrdered && restart is not null && State.Task(restart.Replaces) is { } replaced)
-            restart = restart with { IsFirstStart = OrderedStart.AwaitsTurn(replaced) };
+            restart = restart with
+            {
+                IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
+            };
         var task = new ServiceTask
         {
             Id = new TaskId(context.Ids.Next()),

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Proxy.Connections;
 using Orchestrator.Proxy.Matching;
 
@@ -32,7 +33,8 @@ internal static class GatewayRequests
         if (!token.IsEmpty && table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
             return new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}");
         var (route, hasDotSegment) = table.Match(host, target);
-        if (route is null)
+        // With a challenge, the owner of * could get a certificate for any name that leads to the nodes.
+        if (route is null || (!token.IsEmpty && route.Spec.Host == DomainName.Any))
             return hasDotSegment ? LocalReply.DotSegment : LocalReply.NoRoute;
         (exchange.Route, exchange.Upstream) = (route, route.Upstream);
         if (table.TrustedProxies.Contains(exchange.Connection.Peer.Address))

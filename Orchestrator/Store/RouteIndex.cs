@@ -104,7 +104,8 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
     {
         // The services of a host agree with each other, so one of them represents all.
         var sharer = Owners(OnHost(host), service).FirstOrDefault();
-        var overlapping = Owners(DomainName.IsWildcard(host) ? OnParent(host) : $"{OnParent(host)}*/", service);
+        var overlapping = !host.Contains('.') ? []
+            : Owners(DomainName.IsWildcard(host) ? OnParent(host) : $"{OnParent(host)}*/", service);
         if (overlapping.Prepend(sharer).FirstOrDefault(other => other is not null
             && other.Namespace != service.Namespace) is { } foreign)
             return new(RouteConflictKind.OtherNamespace, host, foreign);

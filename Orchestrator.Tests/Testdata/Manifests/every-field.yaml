@@ -303,6 +303,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {name: web}
 spec:
+  ingressClassName: nginx
   defaultBackend: {service: {name: web, port: {number: 8080}}}
   tls: [{hosts: [shop.test], secretName: site-tls}]
   rules:

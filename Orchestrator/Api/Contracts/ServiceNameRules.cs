@@ -7,6 +7,11 @@ public static class ServiceNameRules
     public const int MaxServices = 100;
     public const int MaxPorts = 100;
 
+    /// <summary>Each such port has a table of up to 8,192 entries on every node.</summary>
+    public const int MaxPortsBySource = 8;
+
+    public const int MaxPerNamespace = 1000;
+
     private const int MaxLabelLength = 63;
     private const int MaxHostLength = 253;
 
@@ -52,6 +57,8 @@ public static class ServiceNameRules
     private static string? ServicesProblem(ServiceNameSpecDto spec) => spec switch
     {
         { Services.Count: > MaxServices } => $"Services: at most {MaxServices} are allowed",
+        { BySource: true, Ports.Count: > MaxPortsBySource } =>
+            $"Ports: at most {MaxPortsBySource} are allowed with balancing by source",
         { Headless: true, BySource: true } => "BySource: a headless name has no load balancing",
         _ => spec.Services!.Select(service => LabelProblem("Services", service)).FirstOrDefault(one => one is not null)
             ?? (Repeated(spec.Services!) is { } twice ? $"Services: {twice} is listed twice" : null),

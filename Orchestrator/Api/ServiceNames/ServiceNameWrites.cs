@@ -13,6 +13,9 @@ internal static class ServiceNameWrites
     {
         if (state.Named(StoredKinds.ServiceNames, name.Spec.Name) is not null)
             throw ApiException.Conflict($"service name {name.Spec.Name} already exists");
+        if (state.All(StoredKinds.ServiceNames).Count >= ServiceNameRules.MaxPerNamespace)
+            throw ApiException.Conflict(
+                $"a namespace can have {ServiceNameRules.MaxPerNamespace} service names: remove unused ones");
         // Only at creation: an older node that joins later must not block changes to the existing names.
         if (state.Nodes.Values.FirstOrDefault(IsTooOld) is { } older)
             throw ApiException.Unavailable($"service names are not available yet: node {older.Description.Hostname} "

@@ -38,7 +38,7 @@ internal static class ResourceSchema
         new("IngressSpec",
             Use("rules", "[IngressRule]"), Use("defaultBackend", "IngressBackend", "the domain *"),
             Use("tls", "[IngressTLS]", "without it, the hosts are served over plain HTTP"),
-            Info("ingressClassName", "the built-in gateway serves every class")),
+            Use("ingressClassName", "text", "the gateway serves every class; an internal one needs allowed clients")),
         new("IngressRule", Use("host", "text", "without it, the domain *"), Use("http", "IngressPaths")),
         new("IngressPaths", Use("paths", "[IngressPath]!")),
         new("IngressPath",

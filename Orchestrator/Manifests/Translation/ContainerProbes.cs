@@ -7,23 +7,23 @@ namespace Orchestrator.Manifests.Translation;
 /// <summary>Writes the probes of a container as options, with Kubernetes' defaults.</summary>
 internal static class ContainerProbes
 {
-    public static void Apply(Field container, ContainerRole role, Workload workload, OptionSet options)
+    public static void Apply(Field container, ContainerRole role, OptionSet options)
     {
         var startup = container["startupProbe"];
         var startPeriod = 0L;
         // A sidecar's startup probe delays the main container, which this container may need in order to start.
         if (role == ContainerRole.Peer && startup.Exists)
         {
-            Add("startup", startup, workload, new OptionSet(), 0);
+            Add("startup", startup, container, new OptionSet(), 0);
             var (delay, period, _, failures) = Timing(startup);
             startPeriod = Math.Min(delay + (Math.Min(period, ushort.MaxValue) * failures), int.MaxValue);
         }
         else
         {
-            Add("startup", startup, workload, options, 0);
+            Add("startup", startup, container, options, 0);
         }
-        Add("ready", container["readinessProbe"], workload, options, 0);
-        Add("live", container["livenessProbe"], workload, options, startPeriod);
+        Add("ready", container["readinessProbe"], container, options, 0);
+        Add("live", container["livenessProbe"], container, options, startPeriod);
     }
 
     private static (long Delay, long Period, long Timeout, long Failures) Timing(Field probe) =>
@@ -33,7 +33,7 @@ internal static class ContainerProbes
     /// <summary>Kubernetes takes 0 for an absent value.</summary>
     private static long Or(Field field, long absent) => field.Number is > 0 and var number ? number : absent;
 
-    private static void Add(string name, Field probe, Workload workload, OptionSet options, long startPeriod)
+    private static void Add(string name, Field probe, Field container, OptionSet options, long startPeriod)
     {
         if (!probe.Entries.Any())
             return;
@@ -46,11 +46,11 @@ internal static class ContainerProbes
         if (exec.Exists)
             Set("exec", OptionSet.JsonArray(exec["command"].Texts), exec);
         else if (tcp.Exists)
-            Set("tcp", $"{Port(tcp, workload)}", tcp);
+            Set("tcp", $"{Port(tcp, container)}", tcp);
         else if (grpc.Exists)
-            Set("grpc", Port(grpc, workload) + (grpc["service"].Text is { } service ? $"/{service}" : ""), grpc);
+            Set("grpc", Port(grpc, container) + (grpc["service"].Text is { } service ? $"/{service}" : ""), grpc);
         else
-            Set("http", $"{http["scheme"].Text?.ToLowerInvariant() ?? "http"}://localhost:{Port(http, workload)}"
+            Set("http", $"{http["scheme"].Text?.ToLowerInvariant() ?? "http"}://localhost:{Port(http, container)}"
                 + (http["path"].Text is ['/', ..] path ? path : $"/{http["path"].Text}"), http);
         if (http["httpHeaders"].Items is [_, ..] headers)
             Set("http-headers",
@@ -74,14 +74,14 @@ internal static class ContainerProbes
             options.Set($"{LabelNames.Prefix}{name}.{setting}", value, source);
     }
 
-    private static uint Port(Field handler, Workload workload)
+    private static uint Port(Field handler, Field container)
     {
         if (handler["host"].Text is not (null or "localhost" or "127.0.0.1" or "::1"))
             handler["host"].Error("a probe can only reach its own pod: remove the host");
         var port = handler["port"];
-        if (workload.FindPort(port.Text!) is { } number)
+        if (Workload.FindPort(port.Text!, container) is { } number)
             return PortNumbers.Checked(number, port);
-        port.Error($"no container has a port named {Shown.Short(port.Text!)}");
+        port.Error($"the container has no port named {Shown.Short(port.Text!)}");
         return 1;
     }
 }

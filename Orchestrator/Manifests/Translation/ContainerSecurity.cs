@@ -31,6 +31,12 @@ internal static class ContainerSecurity
             AppArmor = AppArmor(Inherited("appArmorProfile"), options),
             SeLinuxContext = SeLinux(Inherited("seLinuxOptions")),
         };
+        // As in Kubernetes, a privileged container is not confined by any profile.
+        if (own["privileged"].IsOn)
+        {
+            (privileges.Seccomp, privileges.AppArmor, privileges.SeLinuxContext) = (null, null, null);
+            options.Labels.Remove(ServiceOptions.AppArmorProfile.Label);
+        }
         if (privileges is not { NoNewPrivileges: false, Seccomp: null, AppArmor: null, SeLinuxContext: null })
             spec.Privileges = privileges;
 

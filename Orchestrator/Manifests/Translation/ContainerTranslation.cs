@@ -64,7 +64,7 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         Ports(container);
         if (role != ContainerRole.Init)
         {
-            ContainerProbes.Apply(container, role, workload, options);
+            ContainerProbes.Apply(container, role, options);
             var preStop = container["lifecycle"]["preStop"];
             if (preStop["exec"]["command"].Texts is [_, ..] stop)
                 options.Set(PodOptions.PreStop, OptionSet.JsonArray(stop), preStop);

@@ -22,8 +22,10 @@ internal sealed class ContainerVariables(Workload workload, Field container, Obj
         foreach (var variable in container["env"].Items)
             Add(variable);
 
+        var probed = container.Entries.Where(entry => entry.Key.EndsWith("Probe", StringComparison.Ordinal))
+            .SelectMany(entry => entry.Field["exec"]["command"].Texts);
         var expands = _variables.Values.Where(one => one.Expands).Select(one => one.Text!)
-            .Concat(spec.Command ?? []).Concat(spec.Args ?? [])
+            .Concat(spec.Command ?? []).Concat(spec.Args ?? []).Concat(probed)
             .Any(text => text.Contains("$(", StringComparison.Ordinal)
                 || text.Contains("$$", StringComparison.Ordinal));
         options.Set(ContainerOptions.ExpandsVariables, expands ? "true" : null, container);

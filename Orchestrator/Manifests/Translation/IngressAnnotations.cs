@@ -16,6 +16,9 @@ internal static class IngressAnnotations
         "plugins", "inbound-cidrs", "security-groups", "waf", "modsecurity",
     ];
 
+    /// <summary>Parts of the names of classes whose controller is not reachable from the internet.</summary>
+    private static readonly string[] PrivateClasses = ["internal", "private", "tailscale"];
+
     /// <summary>Prefixes of annotations that only describe the object, or ask for what the gateway does.</summary>
     private static readonly string[] Informational =
     [
@@ -24,7 +27,7 @@ internal static class IngressAnnotations
     ];
 
     /// <returns>the options for the services behind the Ingress</returns>
-    public static OptionSet Translate(Field annotations)
+    public static OptionSet Translate(Field annotations, Field className)
     {
         var options = new OptionSet();
         foreach (var (key, annotation) in annotations.Entries)
@@ -61,6 +64,11 @@ internal static class IngressAnnotations
                     break;
             }
         }
+        foreach (var name in (Field[])[className, annotations["kubernetes.io/ingress.class"]])
+            if (PrivateClasses.Any(part => name.Text?.Contains(part, StringComparison.Ordinal) == true)
+                && !options.Labels.ContainsKey(GatewayOptions.AllowedClients.Label))
+                name.Error("the gateway accepts every client on all addresses of the nodes: list the allowed ones in "
+                    + $"the annotation {GatewayOptions.AllowedClients.Label}");
         return options;
     }
 }

@@ -16,11 +16,25 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var routes = new IngressRoutes(set, services, files);
         foreach (var ingress in set.All("Ingress"))
             routes.Add(ingress);
+        var secure = SecureBackends([.. routes._routes.Values]);
         foreach (var group in routes._routes.Values.GroupBy(route => route.Backend))
-            Configure(group.Key, [.. group]);
+            Configure(group.Key, [.. group], secure.Contains(group.Key));
     }
 
-    private static void Configure(Workload workload, Route[] routes)
+    /// <summary>TLS is an option of a service, and all services of a host must agree on it.</summary>
+    private static HashSet<Workload> SecureBackends(Route[] routes)
+    {
+        var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
+        var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost });
+        var waiting = new Stack<Route>(routes.Where(route => route.HasTls));
+        while (waiting.TryPop(out var route))
+            if (secure.Add(route.Backend))
+                foreach (var host in byBackend[route.Backend].Select(own => own.Host).Where(hosts.Add))
+                    byHost[host].ToList().ForEach(waiting.Push);
+        return secure;
+    }
+
+    private static void Configure(Workload workload, Route[] routes, bool isSecure)
     {
         var (options, first) = (workload.Options, routes[0]);
         var domains = routes.Select(one => $"{one.Name}={one.Port}");
@@ -28,11 +42,10 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         if (Array.Find(routes, one => !one.Options.Labels.SequenceEqual(first.Options.Labels)) is { } other)
             other.Field.Error($"the annotations differ from those of the route at {first.Field.Place}, but all routes "
                 + $"to {workload.Source.Kind} {workload.Source.Name} share their options");
-        if (!routes.Any(one => one.HasTls))
+        if (!isSecure)
             options.Set(GatewayOptions.Tls, "off", first.Field);
-        else if (routes.Any(one => !one.HasTls && !one.Name.StartsWith(AnyHost + "/", StringComparison.Ordinal)
-            && one.Name != AnyHost))
-            first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS, because one of them is");
+        else if (routes.Any(one => !one.HasTls && one.Host != AnyHost))
+            first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS, because TLS is set per service");
         if (routes.SelectMany(one => one.Certificate).Distinct().ToArray() is [_, ..] secrets)
             options.Set(GatewayOptions.Certificates, string.Join(',', secrets), first.Field);
         var prefixed = routes.Where(one => one.Name.Contains('/')).ToArray();
@@ -67,19 +80,24 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     private void Add(KubernetesObject ingress)
     {
         var spec = ingress.Spec;
-        var options = IngressAnnotations.Translate(ingress.Annotations);
+        var options = IngressAnnotations.Translate(ingress.Annotations, spec["ingressClassName"]);
         var tls = spec["tls"].Items.Select(item => (Hosts: item["hosts"].Texts, Secrets: Certificate(item))).ToArray();
+        // The domain * has no certificate, so the hosts that should have one get routes of their own.
+        string[] ruled = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
+        string[] others = [.. tls.SelectMany(item => item.Hosts).Except(ruled), AnyHost];
+        if (tls.Length > 0 && ruled.Length == 0 && others.Length == 1)
+            spec["tls"].Error("a certificate needs a host name: add hosts");
         foreach (var rule in spec["rules"].Items)
         {
-            var host = rule["host"].Text ?? AnyHost;
             foreach (var path in rule["http"]["paths"].Items)
             {
                 var (prefix, isStripped) = ReadPath(path, ingress.Annotations[IngressAnnotations.RewriteTarget]);
-                AddRoute(host, prefix, isStripped, path, path["backend"]);
+                foreach (var host in rule["host"].Text is { } named ? [named] : others)
+                    AddRoute(host, prefix, isStripped, path, path["backend"]);
             }
         }
         if (spec["defaultBackend"] is { Exists: true } fallback)
-            foreach (var host in spec["rules"].Items.Select(rule => rule["host"].Text ?? AnyHost).Append(AnyHost))
+            foreach (var host in ruled.Concat(others))
                 if (!_routes.ContainsKey(host))
                     AddRoute(host, "", false, fallback, fallback);
 
@@ -98,9 +116,13 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
                     HasTls = secure.Length > 0,
                     Certificate = [.. secure.SelectMany(item => item.Secrets)],
                 };
-                if (!_routes.TryAdd(route.Name, route) && _routes[route.Name] is var earlier
-                    && (earlier.Backend, earlier.Port) != (workload, port))
-                    field.Error($"the route {route.Name} is already defined at {earlier.Field.Place}");
+                if (_routes.GetValueOrDefault(route.Name) is not { } earlier)
+                    _routes[route.Name] = route;
+                else if ((earlier.Backend, earlier.Port, earlier.StripsPrefix) != (workload, port, isStripped)
+                    || !earlier.Options.Labels.SequenceEqual(options.Labels))
+                    field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Place}");
+                else if (route.HasTls)
+                    _routes[route.Name] = route;
             }
         }
     }
@@ -142,6 +164,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
 
     private sealed record Route(string Name, Workload Backend, uint Port, Field Field, OptionSet Options)
     {
+        public string Host => Name.Split('/')[0];
+
         public bool StripsPrefix { get; init; }
 
         public bool HasTls { get; init; }

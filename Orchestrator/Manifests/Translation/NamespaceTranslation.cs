@@ -55,7 +55,14 @@ internal static class NamespaceTranslation
         var owners = new Dictionary<string, KubernetesObject>(StringComparer.Ordinal);
         foreach (var source in WorkloadKinds.SelectMany(set.All))
         {
-            if (source.Spec["suspend"].IsOn)
+            // An export of a live cluster also has the ReplicaSets, Pods and Jobs that its workloads created.
+            if (source.Root["metadata"]["ownerReferences"].Items
+                .Any(owner => WorkloadKinds.Contains(owner["kind"].Text)))
+            {
+                source.Root.Skip("is not deployed, because its owner creates it");
+                continue;
+            }
+            if (source.Kind == "Job" && source.Spec["suspend"].IsOn)
             {
                 source.Root.Skip("the job is suspended, so it is not created");
                 continue;

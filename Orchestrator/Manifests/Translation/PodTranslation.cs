@@ -52,12 +52,15 @@ internal static class PodTranslation
     private static PodContainerDto Other(ContainerTranslation context, Field container, ContainerRole role)
     {
         var options = new OptionSet();
+        var resources = ContainerResources.Of(container["resources"]);
+        if (resources?.Reservations?.GenericResources is not null)
+            container["resources"].Error("only the main container can have GPUs");
         return new PodContainerDto
         {
             Name = container["name"].Text,
             Kind = role == ContainerRole.Init ? PodContainerDto.Init : PodContainerDto.Sidecar,
             ContainerSpec = context.Translate(container, role, options),
-            Resources = ContainerResources.Of(container["resources"]),
+            Resources = resources,
             Options = options.Labels,
         };
     }

@@ -10,6 +10,7 @@ namespace Orchestrator.Manifests.Translation;
 internal sealed class PersistentVolumes(KubernetesObject[] all)
 {
     private readonly List<KubernetesObject> _free = [.. all.OrderBy(one => one.Name, StringComparer.Ordinal)];
+    private readonly HashSet<KubernetesObject> _matched = [];
     private readonly HashSet<KubernetesObject> _mounted = [];
 
     /// <summary>Whether it names its volume, or a volume names it. Such claims choose first.</summary>
@@ -23,8 +24,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
         var selector = LabelSelector.Of(claim.Spec["selector"]);
         var found = name.Text is not null ? _free.Find(volume => volume.Name == name.Text)
             : _free.Find(volume => IsFor(volume, claim))
-            ?? _free.Find(volume => !volume.Spec["claimRef"].Exists && selector.Matches(volume.Labels)
-                && volume.Spec["storageClassName"].Text == storageClass.Text);
+            ?? Match(claim, selector);
         if (found is not null)
             _free.Remove(found);
         else if (name.Text is not null)
@@ -36,12 +36,31 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
         return found;
     }
 
+    public KubernetesObject? FindFree(string? storageClass) => _free.Find(volume =>
+        storageClass is not null && volume.Spec["storageClassName"].Text == storageClass);
+
     public void MarkMounted(KubernetesObject volume) => _mounted.Add(volume);
 
     public void ReportUnclaimed()
     {
         foreach (var volume in all.Except(_mounted))
             volume.Root.Skip("has no effect: no workload mounts a claim that matches it");
+    }
+
+    /// <summary>No binding is stored, so a choice among several could give a claim other data next time.</summary>
+    private KubernetesObject? Match(KubernetesObject claim, LabelSelector selector)
+    {
+        var matches = _free.Concat(_matched).Where(volume => !volume.Spec["claimRef"].Exists
+            && selector.Matches(volume.Labels)
+            && volume.Spec["storageClassName"].Text == claim.Spec["storageClassName"].Text).ToArray();
+        if (matches.Length == 0)
+            return null;
+        if (matches.Length > 1 || !_matched.Add(matches[0]))
+            claim.Spec.Error($"PersistentVolume {matches[0].Name} is one of several that match, or matches several "
+                + "claims: set volumeName, or a storage class that no PersistentVolume has");
+        else
+            claim.Spec.Warn($"uses PersistentVolume {matches[0].Name}, whose class matches: set volumeName to keep it");
+        return matches[0];
     }
 
     private static bool IsFor(KubernetesObject volume, KubernetesObject claim) => volume.Spec["claimRef"] is var to
@@ -113,8 +132,15 @@ internal sealed class VolumeClaims
             spec.Error("a claim template cannot choose a PersistentVolume: remove volumeName and selector");
         if (!ObjectNames.IsValid(metadata["name"].Text!, int.MaxValue, "-."))
             metadata["name"].Error("use lower-case letters, digits and hyphens");
+        var prefix = $"{metadata["name"].Text}-{workload.Source.Name}-";
+        var usable = _volumes.FindFree(spec["storageClassName"].Text)
+            ?? _bound.Where(pair => pair.Key.Name.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(pair => pair.Value).FirstOrDefault(volume => volume is not null);
+        if (usable is not null)
+            template.Error($"would use PersistentVolume {usable.Name}, but each replica gets a new local volume: "
+                + "remove the PersistentVolume, or mount it through a claim in the pod's volumes");
         workload.IsBound = true;
-        return Named($"{metadata["name"].Text}-{workload.Source.Name}-{{{{.Task.Ordinal}}}}");
+        return Named(prefix + "{{.Task.Ordinal}}");
     }
 
     /// <returns>null if the claim is not defined, which is reported</returns>

@@ -74,7 +74,10 @@ internal sealed class Workload
     public long Replicas { get; set; } = 1;
 
     /// <returns>null if no container has a port of that name</returns>
-    public long? FindPort(string text) => Field.ParseNumber(text) ?? Containers
+    public long? FindPort(string text) => FindPort(text, Containers);
+
+    /// <inheritdoc cref="FindPort(string)"/>
+    public static long? FindPort(string text, params Field[] containers) => Field.ParseNumber(text) ?? containers
         .SelectMany(container => container["ports"].Items)
         .FirstOrDefault(port => port["name"].Text == text)?["containerPort"].Number;
 

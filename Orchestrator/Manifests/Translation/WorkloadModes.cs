@@ -110,6 +110,8 @@ internal static class WorkloadModes
             new RestartPolicyDto { Condition = isPod && restart.Text == "Never" ? "none" : "on-failure" };
         var parallelism = spec["parallelism"].Number ?? 1;
         var completions = spec["completions"].Number ?? parallelism;
+        if (workload.Source.Spec["suspend"].IsOn)
+            completions = 0;
         if (parallelism == 0)
             spec["parallelism"].Error("must be at least 1: use suspend to keep the job from running");
         workload.Replicas = Math.Min(parallelism, completions);

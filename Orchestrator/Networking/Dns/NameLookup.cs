@@ -7,23 +7,26 @@ namespace Orchestrator.Networking.Dns;
 internal static class NameLookup
 {
     private const string ShortSuffix = ".svc";
-    private const string ZoneSuffix = $".{ClusterDomain.Zone}";
-    private const string FullSuffix = ShortSuffix + ZoneSuffix;
+    private const string FullSuffix = $"{ShortSuffix}.{ClusterDomain.Zone}";
 
     private static readonly string[] Suffixes = [FullSuffix, ShortSuffix, $".{SharedNetworkNames.Domain}"];
 
-    /// <summary><c>NAME.NAMESPACE</c> comes last: any other meaning of these labels is older.</summary>
+    /// <summary><c>NAME.NAMESPACE</c> comes last: any other meaning of these labels is older. It is limited to the
+    /// client's own namespace, or a namespace named like a top-level domain could capture others' external names.
+    /// </summary>
     internal static FoundName? Find(DnsOrigin origin, string name) =>
         (Array.Find(Suffixes, suffix => name.EndsWith(suffix, StringComparison.Ordinal)) is { } zone
             ? InNamespace(origin, name[..^zone.Length])
             : null)
         ?? origin.Networks.Select(network => Plain(origin, network, name)).FirstOrDefault(found => found is not null)
         ?? origin.Networks.Select(network => OnNetwork(origin, network, name)).FirstOrDefault(one => one is not null)
-        ?? InNamespace(origin, name);
+        ?? (origin.Networks.Any(network => name.EndsWith($".{network.Namespace}", StringComparison.Ordinal))
+            ? InNamespace(origin, name)
+            : null);
 
     /// <summary>No upstream server can know the name, even with a search domain that the client has added.</summary>
     internal static bool IsInZone(DnsOrigin origin, string name) =>
-        name == ClusterDomain.Zone || name.EndsWith(ZoneSuffix, StringComparison.Ordinal)
+        name.EndsWith(FullSuffix, StringComparison.Ordinal)
         || name.Contains($"{FullSuffix}.", StringComparison.Ordinal)
         || (name.EndsWith(ShortSuffix, StringComparison.Ordinal) && origin.Networks.Any(
             network => name.EndsWith($".{network.Namespace}{ShortSuffix}", StringComparison.Ordinal)));
