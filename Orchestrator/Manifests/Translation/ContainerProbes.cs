@@ -52,6 +52,7 @@ internal static class ContainerProbes
         else
             Set("http", $"{http["scheme"].Text?.ToLowerInvariant() ?? "http"}://localhost:{Port(http, container)}"
                 + (http["path"].Text is ['/', ..] path ? path : $"/{http["path"].Text}"), http);
+        Set("http-follow-redirects", http.Exists ? "true" : null, http);
         if (http["httpHeaders"].Items is [_, ..] headers)
             Set("http-headers",
                 OptionSet.JsonArray(headers.Select(header => $"{header["name"].Text}: {header["value"].Text}")), http);

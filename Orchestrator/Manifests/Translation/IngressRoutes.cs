@@ -45,7 +45,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         if (!isSecure)
             options.Set(GatewayOptions.Tls, "off", first.Field);
         else if (routes.Any(one => !one.HasTls && one.Host != AnyHost))
-            first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS, because TLS is set per service");
+            first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS: TLS is set per service");
         if (routes.SelectMany(one => one.Certificate).Distinct().ToArray() is [_, ..] secrets)
             options.Set(GatewayOptions.Certificates, string.Join(',', secrets), first.Field);
         var prefixed = routes.Where(one => one.Name.Contains('/')).ToArray();
