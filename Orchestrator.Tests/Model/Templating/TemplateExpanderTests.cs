@@ -41,6 +41,7 @@ internal sealed class TemplateExpanderTests
     [TestCase("a  {{- /* gone */ -}}  b", "ab")]
     [TestCase("a {{/* gone */}} b", "a  b")]
     [TestCase("{{ \"}}\" }}", "}}")]
+    [TestCase("{{\"{{\"}} .Values.x }}", "{{ .Values.x }}")]
     [TestCase("vault{{if eq .Task.Slot \"1\"}}2{{else if eq .Task.Slot \"2\" \"3\"}}1{{end}}:8200", "vault1:8200")]
     [TestCase("{{if .Service.Labels}}{{if index .Service.Labels \"absent\"}}a{{else}}b{{end}}{{end}}c", "bc")]
     [TestCase("{{if and .Task.Slot (not (eq .Node.Hostname \"beta\"))}}a{{- else -}} b {{- end}}", "a")]

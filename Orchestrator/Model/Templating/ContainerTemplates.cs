@@ -7,7 +7,7 @@ internal static class ContainerTemplates
 {
     /// <summary>False if there is certainly no template. Unlike <see cref="Map"/>, it copies nothing.</summary>
     public static bool MayHaveAny(ContainerSpec spec) =>
-        !spec.Mounts.IsEmpty || HasAction(spec.Hostname) || spec.Env.Any(HasAction);
+        spec.Mounts.Any(MayHaveAny) || HasAction(spec.Hostname) || spec.Env.Any(HasAction);
 
     public static ContainerSpec Map(ContainerSpec spec, Func<string, string> expand) => spec with
     {
@@ -17,6 +17,9 @@ internal static class ContainerTemplates
     };
 
     public static bool HasAction(string text) => text.Contains("{{", StringComparison.Ordinal);
+
+    private static bool MayHaveAny(Mount mount) => HasAction(mount.Source) || HasAction(mount.Target)
+        || mount.Volume is { Labels.IsEmpty: false } or { Driver.Options.IsEmpty: false };
 
     private static string MapEnv(string entry, Func<string, string> expand)
     {
