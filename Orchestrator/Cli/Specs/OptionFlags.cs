@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Syntax;
-using Orchestrator.Model;
 using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Specs;
@@ -82,7 +81,7 @@ internal static class OptionFlags
         if (given.Length > 1)
             throw CliException.Usage($"{given[0]} and {given[1]} are mutually exclusive");
         var removed = run.Text(given[0]) is "" ? probe.All
-            : given[0] == probe.Targets[(int)ProbeWay.Http].Flag ? [.. probe.Targets]
+            : given[0] == probe.Http.Flag ? [.. probe.Targets]
             : [.. probe.Targets, .. probe.HttpSettings];
         spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
     }

@@ -22,11 +22,9 @@ public sealed class ProbeOptions
 
     /// <param name="name">in labels and flags</param>
     /// <param name="kind">in help</param>
-    /// <param name="format">the lowest log format of all its settings</param>
-    internal ProbeOptions(
-        string name, string kind, string onFailure, string startPeriod, int format = FirstFormat,
-        bool countsSuccesses = false)
+    internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
     {
+        var format = name == "startup" ? PodsFormat : FirstFormat;
         Prefix = $"{LabelNames.Prefix}{name}.";
         Targets =
         [
@@ -54,7 +52,7 @@ public sealed class ProbeOptions
         _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", PodsFormat,
             $"Follow redirects to the same host in an HTTP {kind} probe");
         All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
-        if (countsSuccesses)
+        if (name == "ready")
         {
             _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", PodsFormat,
                 $"Consecutive {kind} probe successes before the task is ready");
@@ -80,6 +78,8 @@ public sealed class ProbeOptions
 
     /// <summary>Mutually exclusive, in the order of <see cref="ProbeWay"/>.</summary>
     public ImmutableArray<ServiceOption<string?>> Targets { get; }
+
+    public ServiceOption Http => Targets[(int)ProbeWay.Http];
 
     /// <summary>The settings that only an HTTP probe may have.</summary>
     public ImmutableArray<ServiceOption> HttpSettings => [_headers, _followsRedirects];
@@ -126,14 +126,13 @@ public sealed class ProbeOptions
         foreach (var period in new[] { _interval, _timeout })
             if (period.Read(spec.Labels) < MinPeriod)
                 return $"label {period.Label}: must be at least {MinPeriod.TotalMilliseconds}ms";
-        var http = Targets[(int)ProbeWay.Http];
         return Targets.Where(target => target.IsSet(spec)).ToArray() switch
         {
             [] => $"labels {Prefix}*: the probe has no target: set one of "
                 + string.Join(", ", Targets.Select(target => target.Label)),
             [var first, var second, ..] => $"labels {first.Label} and {second.Label} are mutually exclusive",
-            _ when !http.IsSet(spec) && HttpSettings.FirstOrDefault(option => option.IsSet(spec)) is { } setting =>
-                $"label {setting.Label}: requires {http.Label}",
+            _ when !Http.IsSet(spec) && HttpSettings.FirstOrDefault(option => option.IsSet(spec)) is { } setting =>
+                $"label {setting.Label}: requires {Http.Label}",
             _ => null,
         };
     }

@@ -297,14 +297,14 @@ public static class ServiceOptions
 
     // Probes
 
-    public static readonly ProbeOptions Readiness = AddProbe(new(
-        "ready", "readiness", onFailure: "removed from load balancing", startPeriod: "10s", countsSuccesses: true));
+    public static readonly ProbeOptions Readiness =
+        AddProbe(new("ready", "readiness", onFailure: "removed from load balancing", startPeriod: "10s"));
 
     public static readonly ProbeOptions Liveness =
         AddProbe(new("live", "liveness", onFailure: "replaced", startPeriod: "0s"));
 
     public static readonly ProbeOptions Startup =
-        AddProbe(new("startup", "startup", onFailure: "replaced", startPeriod: "0s", format: 14));
+        AddProbe(new("startup", "startup", onFailure: "replaced", startPeriod: "0s"));
 
     // Options that are declared with their feature.
     static ServiceOptions()
