@@ -69,38 +69,26 @@ public static class TemplateExpander
     /// <summary>
     /// It has conditions, which agents without <see cref="AgentAbilities.Conditions"/> take for a mistake.
     /// </summary>
-    public static bool HasConditions(ContainerSpec spec)
-    {
-        if (!ContainerTemplates.MayHaveAny(spec))
-            return false;
-        var found = false;
-        ContainerTemplates.Map(spec, text =>
-        {
-            found = found || (ContainerTemplates.HasAction(text) && HasConditions(text));
-            return text;
-        });
-        return found;
-    }
+    public static bool HasConditions(ContainerSpec spec) =>
+        ContainerTemplates.MayHaveAny(spec) && Any(spec, HasConditions);
 
     /// <summary>It uses a field that requires <see cref="AgentAbilities.Pods"/> and their log format.</summary>
-    public static bool HasPodFields(ContainerSpec spec)
+    public static bool HasPodFields(ContainerSpec spec) =>
+        ContainerTemplates.MayHaveAny(spec) && Any(spec, HasPodFields);
+
+    private static bool Any(ContainerSpec spec, Func<string, bool> matches)
     {
-        if (!ContainerTemplates.MayHaveAny(spec))
-            return false;
         var found = false;
         ContainerTemplates.Map(spec, text =>
         {
-            found = found || HasPodFields(text);
+            found = found || (ContainerTemplates.HasAction(text) && matches(text));
             return text;
         });
         return found;
     }
 
-    /// <inheritdoc cref="HasPodFields(ContainerSpec)"/>
-    public static bool HasPodFields(string text)
+    private static bool HasPodFields(string text)
     {
-        if (!ContainerTemplates.HasAction(text))
-            return false;
         var found = false;
         try
         {
