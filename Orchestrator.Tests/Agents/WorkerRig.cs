@@ -19,14 +19,16 @@ internal sealed class WorkerRig : IAsyncDisposable
     private readonly RunnerTable _runners;
     private Task _work = Task.CompletedTask;
 
-    public WorkerRig(FakeTimeProvider? clock = null, FakeRuntime? runtime = null, int parallelism = 16, string memory = "")
+    public WorkerRig(
+        FakeTimeProvider? clock = null, FakeRuntime? runtime = null, int parallelism = 16, string memory = "",
+        string data = "/nowhere")
     {
         Clock = clock ?? new FakeTimeProvider();
         Runtime = runtime ?? new FakeRuntime(Clock);
         Outbox = new StatusOutbox(Clock);
         var options = new AgentOptions
         {
-            DataDirectory = "/nowhere", MemoryDirectory = memory, Hostname = "alpha", Parallelism = parallelism,
+            DataDirectory = data, MemoryDirectory = memory, Hostname = "alpha", Parallelism = parallelism,
         };
         var context = new AgentContext(options, Runtime, new LiveIdentity(_pki.Worker()), Clock)
         {

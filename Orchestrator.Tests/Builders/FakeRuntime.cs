@@ -53,27 +53,30 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
 
     public IReadOnlyList<ContainerObservation> Containers => [.. _containers.Values];
 
-    public static string ContainerIdOf(TaskId task) => $"c-{task}";
+    /// <summary>Every container of pods, by its id.</summary>
+    public ConcurrentDictionary<string, RuntimeTask> PreparedMembers { get; } = new();
+
+    public static string ContainerIdOf(TaskId task, string member = "") => member.Length == 0 ? $"c-{task}" : $"c-{task}.{member}";
 
     public int CountOf(string call) =>
         _calls.Count(made => made == call || made.StartsWith(call + " ", StringComparison.Ordinal));
 
     /// <summary>Something happens to a container without anybody's call.</summary>
-    public void Change(TaskId task, Func<ContainerObservation, ContainerObservation> change)
+    public void Change(TaskId task, Func<ContainerObservation, ContainerObservation> change, string member = "")
     {
-        var id = ContainerIdOf(task);
+        var id = ContainerIdOf(task, member);
         _containers[id] = change(_containers[id]);
         Notify(id);
     }
 
-    public void Exit(TaskId task, int? code) => Change(
-        task, container => container with { State = ContainerState.Exited, ExitCode = code, Pid = 0 });
+    public void Exit(TaskId task, int? code, string member = "") => Change(
+        task, container => container with { State = ContainerState.Exited, ExitCode = code, Pid = 0 }, member);
 
     /// <summary>Somebody else deletes it.</summary>
-    public void Lose(TaskId task)
+    public void Lose(TaskId task, string member = "")
     {
-        _containers.TryRemove(ContainerIdOf(task), out _);
-        Notify(ContainerIdOf(task));
+        _containers.TryRemove(ContainerIdOf(task, member), out _);
+        Notify(ContainerIdOf(task, member));
     }
 
     public void Add(ContainerObservation container) => _containers[container.ContainerId] = container;
@@ -92,12 +95,16 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
 
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
-        await CallAsync($"prepare {task.TaskId}", ct);
-        Prepared[task.TaskId] = task;
+        var member = task.Pod?.Member ?? "";
+        var id = ContainerIdOf(task.TaskId, member);
+        await CallAsync($"prepare {id["c-".Length..]}", ct);
+        if (member.Length == 0)
+            Prepared[task.TaskId] = task;
+        if (task.Pod is not null)
+            PreparedMembers[id] = task;
         if (Notice.Length > 0)
             task.Notify(Notice);
-        var id = ContainerIdOf(task.TaskId);
-        _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created));
+        _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { Member = member });
         return id;
     }
 

@@ -46,6 +46,19 @@ public sealed class StatusDecisionTests
             Assert.That(((ServiceTask)changes[0].Value!).Status.State, Is.EqualTo(said));
     }
 
+    [Test]
+    public void A_restart_of_a_sidecar_is_stored_while_the_task_runs_and_only_once()
+    {
+        plane.Propose(new Transaction { Format = Formats.Pods });
+        var said = Said(TaskState.Running, "up");
+        plane.Apply(Decide(said).Single());
+        var status = said.Update.Status with { Containers = [new PodContainerStatus { Name = "a", Restarts = 1 }] };
+        said = said with { Update = said.Update with { Status = status } };
+        plane.Apply(Decide(said).Single());
+        Assert.That(plane.State.Task(Id)!.Status.Containers.Single().Restarts, Is.EqualTo(1));
+        Assert.That(Decide(said), Is.Empty);
+    }
+
     [TestCase(false, "")]
     [TestCase(true, "local image")]
     public void A_notice_is_kept_when_every_manager_can_read_it(bool isNew, string kept)

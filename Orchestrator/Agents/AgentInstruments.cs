@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 
@@ -34,8 +35,8 @@ internal static class AgentInstruments
     private static string? WordOf(Step.Call call) => call switch
     {
         Step.Prepare => "create",
-        Step.Start => "start",
-        Step.Stop => "stop",
+        Step.Start or StartMember => "start",
+        Step.Stop or StopSidecar => "stop",
         Step.Remove => "delete",
         _ => null,
     };

@@ -17,15 +17,16 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
 
     private const string Ended = "the container ended while the engine was unavailable";
 
-    /// <param name="isDead">the task's container has no process</param>
+    /// <param name="isDead">the task's main container has no process</param>
+    /// <param name="membersLive">an init container or sidecar has one</param>
     /// <returns>null when the status stays as it is</returns>
-    public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now)
+    public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now, bool membersLive = false)
     {
         var status = task.Status;
         if (status.State.IsTerminal() || (!isDead && (task.ContainerId.Length > 0 || status.State > TaskState.Ready)))
             return null;
         // An error takes the task out of the load balancer at once.
-        if (Duration < Grace)
+        if (Duration < Grace || membersLive)
             return status.Serves ? status with { Error = Ended, Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         if (!hasRun && !IsStopped && status.State == TaskState.Starting && MustRunAlone(task.Assignment))
@@ -33,6 +34,12 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var ended = TaskEnd.OnRequest(null, now) with
         {
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
+            Containers =
+            [
+                .. status.Containers.Select(member => member.State == PodContainerState.Running
+                    ? member with { State = PodContainerState.Exited, IsReady = false }
+                    : member),
+            ],
         };
         if (task.Assignment.Desired >= TaskState.Shutdown)
             return ended;
@@ -45,13 +52,19 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     {
         var open = runners.All().Select(runner => (Runner: runner, runner.View.Task))
             .Where(each => !each.Task.Status.State.IsTerminal()).ToArray();
-        var dead = engine.FindDead(open.Select(each => each.Task.ContainerId).Where(id => id.Length > 0));
+        var dead = engine.FindDead(
+            open.SelectMany(each => MembersOf(each.Task).Append(each.Task.ContainerId)).Where(id => id.Length > 0));
         foreach (var (runner, task) in open)
-            if (StatusOf(task, dead.Contains(task.ContainerId), now) is { } status)
+            if (StatusOf(task, dead.Contains(task.ContainerId), now, !MembersOf(task).All(dead.Contains)) is { } status)
                 runner.Report(task, status);
     }
 
+    /// <summary>Without the pause container, which does no work.</summary>
+    private static IEnumerable<string> MembersOf(TaskRecord task) => (task.Pod?.Members ?? [])
+        .Where(member => member is { Name: not PodRole.Pause, ContainerId.Length: > 0 })
+        .Select(member => member.ContainerId);
+
     private static bool MustRunAlone(Assignment task) =>
         ServiceOptions.Exclusive.Read(task.ServiceLabels)
-        || WritableMounts.NeedSingleWriter(task.Template.Container, null);
+        || WritableMounts.NeedSingleWriter(task.Template, null);
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Model;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
@@ -32,7 +33,8 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
             var running = (await runtime.ListAsync(either.Token))
                 .Where(task => task.State == ContainerState.Running && graces.ContainsKey(task.TaskId)).ToArray();
             _files.AddFenced(running.Select(task => task.TaskId));
-            await Task.WhenAll(running.Select(task => StopAsync(runtime, task, graces[task.TaskId], ct)));
+            await Task.WhenAll(running.GroupBy(container => container.TaskId)
+                .Select(task => StopAsync(runtime, task, graces[task.Key], ct)));
             return true;
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
@@ -44,13 +46,21 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         }
     }
 
+    /// <summary>The order of a pod's sidecars is unknown here, so they stop together, after the main container.
+    /// </summary>
     private async Task StopAsync(
-        IContainerRuntime runtime, ContainerObservation task, TimeSpan grace, CancellationToken ct)
+        IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
     {
-        LogFenced(task.TaskId.Value);
+        LogFenced(task.Key.Value);
         using var limit = new CancellationTokenSource(grace < LongestGrace ? grace + CallLimit : LongestGrace, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
-        await runtime.StopAsync(task.ContainerId, grace, either.Token);
+        var (began, left) = (time.GetTimestamp(), grace);
+        foreach (var stage in task.GroupBy(one => one.Member switch { "" => 0, PodRole.Pause => 2, _ => 1 })
+            .OrderBy(stage => stage.Key))
+        {
+            await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, either.Token)));
+            left = TimeSpan.FromTicks(Math.Max(0, (grace - time.GetElapsedTime(began)).Ticks));
+        }
     }
 
     [LoggerMessage(Level = LogLevel.Warning,

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Networking;
 using Orchestrator.Primitives;
@@ -22,6 +23,8 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly ILogger _log = agent.Loggers.CreateLogger<RunnerTable>();
     private bool _listed;
     private volatile bool _anyShares;
+
+    public TaskScratch Scratch => calls.Scratch;
 
     public TaskRunner? Find(TaskId task) => _runners.GetValueOrDefault(task);
 
@@ -54,14 +57,15 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         }
     }
 
-    /// <summary>A container whose task nobody knows: a runner of its own gets rid of it.</summary>
-    public void CleanUp(ContainerObservation container)
+    /// <summary>A container whose task nobody knows: a runner of its own gets rid of it, or of its whole pod.</summary>
+    public void CleanUp(ContainerObservation container, bool isPod)
     {
         lock (_lock)
         {
             _unclaimed[container.TaskId] = [container];
+            var leftover = TaskRecord.Leftover(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
-                Add(TaskRecord.Leftover(container.TaskId, container.ContainerId), isFresh: false);
+                Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
         }
     }
 
@@ -158,9 +162,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     /// The managers do not wait for a task that they know as ended. Its container may run nevertheless, after
     /// <c>docker restart</c> or when the node was given up, and is being stopped.
     /// </summary>
-    private bool HasStrayPredecessor(Assignment task) => WritableMounts.NeedSingleWriter(task.Template.Container, null)
+    private bool HasStrayPredecessor(Assignment task) => WritableMounts.NeedSingleWriter(task.Template, null)
         && All().Select(runner => runner.View).Any(other =>
-            other.Seen is ContainerFinding.Seen { Container.State: ContainerState.Running }
+            other.Seen.AnyRuns
             && (other.Task.Dropped || other.Task.Status.State.IsTerminal())
             && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
@@ -25,6 +26,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private readonly SemaphoreSlim _prepares = new(agent.Options.Parallelism);
     private readonly SemaphoreSlim _changes = new(agent.Options.Parallelism);
     private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopsForEachCall);
+    private readonly PodInspector _pods = new(agent);
+    private readonly GracefulStop _graceful = new(agent);
+
+    public TaskScratch Scratch { get; } = new(agent);
 
     /// <summary>The container as it is after a look or a preparation; else null.</summary>
     /// <exception cref="RuntimeException">the runtime refused or did not answer</exception>
@@ -50,7 +55,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         try
         {
             var begin = Stopwatch.GetTimestamp();
-            var made = await Timed.RunAsync(token => MakeNowAsync(task, call, token), LimitOf(call), agent.Clock, ct);
+            var made = await Timed.RunAsync(
+                token => MakeNowAsync(task, call, token), LimitOf(task, call), agent.Clock, ct);
             AgentInstruments.Count(call, begin);
             if (call is not Step.Inspect && _log.IsEnabled(LogLevel.Debug))
                 LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(begin));
@@ -67,11 +73,27 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         }
     }
 
+    /// <inheritdoc cref="PodInspector.InspectAsync"/>
+    /// <exception cref="RuntimeException">the runtime did not respond</exception>
+    public async Task<ImmutableArray<ContainerObservation>> InspectPodAsync(TaskRecord task, CancellationToken ct)
+    {
+        await _changes.WaitAsync(ct);
+        try
+        {
+            return await Timed.RunAsync(token => _pods.InspectAsync(task, token), InspectLimit, agent.Clock, ct);
+        }
+        finally
+        {
+            _changes.Release();
+        }
+    }
+
     /// <summary>Nothing is left of the task in the runtime: what was made ready for it goes too.</summary>
-    public Task ReleaseAsync(TaskId task, CancellationToken ct)
+    public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         agent.Files.Remove(task);
-        return agent.Network.ReleaseAsync(task, ct);
+        await agent.Network.ReleaseAsync(task, ct);
+        await Scratch.DeleteAsync(task, ct);
     }
 
     public void Dispose()
@@ -84,14 +106,15 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private SemaphoreSlim GateOf(Step.Call call) => call switch
     {
         Step.Prepare => _prepares,
-        Step.Stop => _stops,
+        Step.Stop or StopSidecar => _stops,
         _ => _changes,
     };
 
-    private static TimeSpan LimitOf(Step.Call call) => call switch
+    private static TimeSpan LimitOf(TaskRecord task, Step.Call call) => call switch
     {
         Step.Prepare => PrepareLimit,
         Step.Stop stop => stop.Grace + ChangeLimit,
+        StopSidecar => task.Grace + ChangeLimit,
         Step.Inspect => InspectLimit,
         _ => ChangeLimit,
     };
@@ -101,17 +124,27 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         switch (call)
         {
             case Step.Prepare:
-                var wanted = await JoinAsync(ToRuntime(task.Assignment), task.Assignment, ct);
                 var notice = "";
-                var id = await agent.Runtime.PrepareAsync(wanted with { Notify = text => notice = text }, ct);
+                var id = await PrepareAsync(task, text => notice = text, ct);
                 return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
             case Step.Start start:
-                agent.Files.Require(task.TaskId, task.Assignment.Template.Container);
-                agent.Files.RequireAccount(task.Assignment);
+                await BeforeStartAsync(task.Assignment, member: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
                 return null;
+            case StartMember start:
+                await StartMemberAsync(task.Assignment, start, ct);
+                return null;
             case Step.Stop stop:
-                await agent.Runtime.StopAsync(stop.ContainerId, stop.Grace, ct);
+                await StopAsync(task, stop, ct);
+                return null;
+            case StopSidecar stop:
+                if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } sidecar)
+                    await _graceful.RunAsync(task, [sidecar], ct);
+                return null;
+            case Step.Remove when task.IsPod:
+                // The pause container last: the others use its namespaces.
+                foreach (var container in (await _pods.ListAsync(task, ct)).OrderBy(one => one.Member == PodRole.Pause))
+                    await agent.Runtime.RemoveAsync(container.ContainerId, ct);
                 return null;
             case Step.Remove remove:
                 await agent.Runtime.RemoveAsync(remove.ContainerId, ct);
@@ -124,6 +157,94 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 throw new UnreachableException($"unknown call: {call}");
         }
     }
+
+    /// <summary>The main container is created last: if it exists, the whole pod does.</summary>
+    /// <returns>the id of the main container</returns>
+    private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
+    {
+        var task = record.Assignment;
+        var main = ToRuntime(task, member: null);
+        // Before anything is created: any of them may be rejected, or lack a secret.
+        var members = task.Template.PodContainers()
+            .Select(member => (member.Name, Wanted: Named(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+            .ToArray();
+        main = await JoinAsync(main with { Notify = notify }, task, ct);
+        await Scratch.CreateAsync(
+            [.. main.Scratch, .. members.SelectMany(one => one.Wanted.Scratch)], starts: false, ct);
+        if (!record.IsPod)
+            return await agent.Runtime.PrepareAsync(main, ct);
+        var role = new PodRole("", await agent.Runtime.PrepareAsync(PodRole.PauseFor(main), ct))
+        {
+            SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
+        };
+        foreach (var (name, wanted) in members)
+            await NamedAsync(name, () => agent.Runtime.PrepareAsync(
+                wanted with
+                {
+                    Name = $"{main.Name}.{name}", Pod = role with { Member = name }, ResolverFile = main.ResolverFile,
+                    Notify = text => notify($"container {name}: {text}"),
+                },
+                ct));
+        return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
+    }
+
+    private Task StartMemberAsync(Assignment task, StartMember start, CancellationToken ct) =>
+        task.Template.PodContainers().FirstOrDefault(member => member.Name == start.Name) is not { } member
+            ? agent.Runtime.StartAsync(start.ContainerId, ct)
+            : NamedAsync(start.Name, async () =>
+            {
+                await BeforeStartAsync(task.ViewOf(member), member, ct);
+                await (start.IsRestart
+                    ? agent.Runtime.RestartAsync(start.ContainerId, ct)
+                    : agent.Runtime.StartAsync(start.ContainerId, ct));
+            });
+
+    /// <param name="task">the view of the container</param>
+    private Task BeforeStartAsync(Assignment task, PodContainer? member, CancellationToken ct)
+    {
+        agent.Files.Require(task.TaskId, task.Template.Container, member?.Name ?? "");
+        agent.Files.RequireAccount(task);
+        return task.Template.Container.Mounts.Any(PodFeatures.IsScratch)
+            ? Scratch.CreateAsync(Scratch.Plan(task, member, TemplateContext.Of(task, node())), starts: true, ct)
+            : Task.CompletedTask;
+    }
+
+    private async Task StopAsync(TaskRecord task, Step.Stop stop, CancellationToken ct)
+    {
+        if (task.IsPod)
+            await _graceful.RunAsync(task, await _pods.ListAsync(task, ct), ct);
+        else if (!GracefulStop.HasHook(task.Assignment.ServiceLabels))
+            await agent.Runtime.StopAsync(stop.ContainerId, stop.Grace, ct);
+        else if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } container)
+            await _graceful.RunAsync(task, [container], ct);
+    }
+
+    private static RuntimeTask Named(string member, Func<RuntimeTask> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (RuntimeException e)
+        {
+            throw Of(member, e);
+        }
+    }
+
+    private static async Task NamedAsync(string member, Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (RuntimeException e)
+        {
+            throw Of(member, e);
+        }
+    }
+
+    private static RuntimeException Of(string member, RuntimeException e) =>
+        new(e.Failure, $"container {member}: {e.Message}", e);
 
     private async Task<RuntimeTask> JoinAsync(RuntimeTask wanted, Assignment task, CancellationToken ct)
     {
@@ -148,13 +269,17 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             DriverOptions = joined.DriverOptions,
         };
 
-    private RuntimeTask ToRuntime(Assignment task)
+    /// <param name="task">the view of the container</param>
+    /// <param name="member">null for the main container</param>
+    private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
     {
         var isForItself = LocalPorts.IsForItself(task);
         try
         {
             var context = TemplateContext.Of(task, node());
-            var container = TaskIsolation.Apply(task, TemplateExpander.Expand(task.Template.Container, context));
+            var container = TemplateExpander.Expand(task.Template.Container, context);
+            container = container with { Mounts = container.Mounts.RemoveAll(PodFeatures.IsScratch) };
+            container = ContainerSetup.Apply(TaskIsolation.Apply(task, container), context, agent.Files);
             if (agent.Sockets is { } sockets)
                 container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
             return new RuntimeTask(
@@ -170,7 +295,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 LogDriver = task.Template.LogDriver,
                 Shared = SourcesOf(task),
                 Privileges = PrivilegeGate.Grant(agent, task),
-                Files = agent.Files.Prepare(container, context),
+                Files = agent.Files.Prepare(container, context, member?.Name ?? ""),
+                Scratch = Scratch.Plan(task, member, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,
                 RequiredVolumes = task.RequiredVolumes,

@@ -64,13 +64,21 @@ internal static class TaskEnd
         Container = task.Status.Container,
     };
 
-    private static string Reason(ContainerObservation ended)
+    /// <summary>For an init container or sidecar.</summary>
+    public static string ExitOf(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
+
+    private static string Reason(ContainerObservation ended) =>
+        $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
+
+    private static string CodeOf(ContainerObservation ended) =>
+        ended.ExitCode?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
+
+    private static string Details(ContainerObservation ended)
     {
-        var code = ended.ExitCode?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
         var memory = !ended.OutOfMemory ? ""
             : ended.ExitCode == Killed ? ": out of memory"
             : ": one of its processes was killed for lack of memory";
-        return $"task: non-zero exit ({code}){memory}{Suffix(ended.Error)}";
+        return memory + Suffix(ended.Error);
     }
 
     private static string Suffix(string error) => error.Length > 0 ? $": {error}" : "";

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 
@@ -26,7 +27,7 @@ internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
         {
             await System.Threading.Tasks.Parallel.ForEachAsync(running, options, async (task, token) =>
             {
-                if (await TryReadAsync(task.ContainerId, token) is { } stats)
+                if (await TryReadAsync(task, token) is { } stats)
                     found.Add(new TaskUse(
                         task.TaskId, task.Assignment.ServiceName, task.Assignment.TaskName, stats)
                     {
@@ -42,11 +43,11 @@ internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
     }
 
     /// <returns>null when it has just ended, or the runtime does not tell</returns>
-    private async Task<ContainerStats?> TryReadAsync(string container, CancellationToken ct)
+    private async Task<ContainerStats?> TryReadAsync(TaskRecord task, CancellationToken ct)
     {
         try
         {
-            return await agent.Runtime.StatsAsync(container, ct);
+            return await PodUsage.ReadAsync(agent.Runtime, task.ContainerId, task.Status.Containers, ct);
         }
         catch (RuntimeException)
         {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
@@ -48,9 +49,12 @@ public static class TaskProgress
         };
 
     /// <summary>Before a call is made: what must be known even when the daemon dies during it.</summary>
-    public static TaskAndContainer Begin(TaskAndContainer view, Step.Call call) => call is Step.Stop { Unhealthy: true }
-        ? view with { Task = view.Task with { Unhealthy = true } }
-        : view;
+    public static TaskAndContainer Begin(TaskAndContainer view, Step.Call call) => call switch
+    {
+        Step.Stop { Unhealthy: true } => view with { Task = view.Task with { Unhealthy = true } },
+        Step.Stop { Ending: { } ending } => view with { Task = PodProgress.End(view.Task, ending) },
+        _ => view,
+    };
 
     /// <param name="found">
     /// the answer of a look, and of <see cref="Step.Prepare"/>; null after <see cref="Step.Probe"/>: it does not
@@ -84,6 +88,8 @@ public static class TaskProgress
                 task with { ContainerId = found?.ContainerId ?? task.ContainerId }, ContainerFinding.Of(found)),
             Step.Start => new TaskAndContainer(task with { Started = true }, ContainerFinding.Unknown),
             Step.Stop => new TaskAndContainer(task with { Stopped = true }, ContainerFinding.Unknown),
+            StartMember start => new TaskAndContainer(PodProgress.Started(task, start.Name), ContainerFinding.Unknown),
+            StopSidecar => new TaskAndContainer(task, ContainerFinding.Unknown),
             Step.Remove => new TaskAndContainer(task, ContainerFinding.Absent),
             _ => throw new UnreachableException($"unknown call: {call}"),
         };
@@ -98,7 +104,12 @@ public static class TaskProgress
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
-            RuntimeFailure.NotFound when call is not Step.Prepare => view with { Seen = ContainerFinding.Absent },
+            RuntimeFailure.NotFound when call is not (Step.Prepare or InspectPod) =>
+                view with { Seen = ContainerFinding.Absent },
+            // The pod's other containers have to stop first.
+            RuntimeFailure.Rejected when call is Step.Start or StartMember && view.Task.IsPod => new TaskAndContainer(
+                PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error.Message, moment.Now)),
+                ContainerFinding.Unknown),
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start && !view.Task.Dropped =>
                 view with { Task = view.Task with { Status = TaskEnd.Refused(view.Task, error.Message, moment.Now) } },
             _ => Again(view, call, error, moment),
@@ -112,12 +123,14 @@ public static class TaskProgress
             Failures = failures,
             RetryAt = moment.Now + Retry.Delay(failures, moment.Chance),
         };
-        var blocks = call is Step.Prepare or Step.Start && !task.Dropped;
+        var blocks = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } && !task.Dropped;
         return new TaskAndContainer(
             blocks && task.Status.Error != error.Message
                 ? task with { Status = task.Status with { Error = error.Message } }
                 : task,
-            call is Step.Start or Step.Stop or Step.Prepare ? ContainerFinding.Unknown : view.Seen);
+            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar
+                ? ContainerFinding.Unknown
+                : view.Seen);
     }
 }
 

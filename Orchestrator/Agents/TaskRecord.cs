@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 
@@ -58,6 +59,11 @@ public sealed record TaskRecord
     /// <summary>Null unless the task's port is detected and it has listened on one.</summary>
     [Key(16)] public PortScan? Scan { get; init; }
 
+    /// <summary>Null for a task with one container, and until a pod's first inspection.</summary>
+    [Key(17)] public PodRecord? Pod { get; init; }
+
+    public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
+
     public TaskId TaskId => Assignment.TaskId;
 
     public TimeSpan Grace => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
@@ -109,9 +115,16 @@ public sealed record TaskRecord
         Dropped = false,
     };
 
-    /// <summary>Others with the task's labels are somebody's copies.</summary>
+    /// <summary>It is the main container. Others with its labels are somebody's copies.</summary>
     public bool IsOwn(ContainerObservation container) =>
-        ContainerId.Length == 0 || container.ContainerId == ContainerId;
+        container.Member.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
+
+    /// <summary>It is one of the pod's other containers, and not a copy.</summary>
+    public bool HasMember(ContainerObservation container) => IsPod && container.Member.Length > 0
+        && (Pod?.Find(container.Member)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
+
+    public bool HasContainer(string id) =>
+        ContainerId == id || (Pod is { } pod && pod.Members.Any(member => member.ContainerId == id));
 
     /// <summary>Whoever knows that status would learn nothing from this task's.</summary>
     public bool IsKnownAs(TaskStatus known) =>
@@ -120,5 +133,6 @@ public sealed record TaskRecord
             && Status.Error == known.Error
             && Status.Message == known.Message
             && Status.Detected == known.Detected
-            && Status.Container == known.Container);
+            && Status.Container == known.Container
+            && Status.Containers.SequenceEqual(known.Containers));
 }

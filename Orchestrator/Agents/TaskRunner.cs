@@ -1,3 +1,4 @@
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
@@ -23,7 +24,7 @@ internal sealed class TaskRunner(
     /// <summary>What it may have waited for came during the call under way.</summary>
     private bool _mayGoOn;
 
-    /// <summary>Completes when there is a container, or there will be none.</summary>
+    /// <summary>Completes when there is a container, or there will be none. In a pod, it must have started.</summary>
     public Task Contained => _contained.Task;
 
     public TaskId TaskId { get; } = first.Task.TaskId;
@@ -78,10 +79,13 @@ internal sealed class TaskRunner(
     public async Task RunAsync(CancellationToken ct)
     {
         await using var prober = new TaskProber(agent, Take);
+        await using var sidecars = new SidecarProbers(agent, Take);
+        var hasScratch = View.Task.Assignment.Template.AllMounts().Any(PodFeatures.IsScratch);
         while (true)
         {
             var view = View;
             await prober.FollowAsync(view);
+            await sidecars.FollowAsync(view);
             switch (TaskStepper.Next(view.Task, view.Seen, agent.Now))
             {
                 case Step.Forget:
@@ -91,6 +95,10 @@ internal sealed class TaskRunner(
                     break;
                 case Step.Call call:
                     await CallAsync(call, ct);
+                    break;
+                case Step.Wait { Until: null } when hasScratch && view.Task.Status.State.IsTerminal():
+                    await calls.Scratch.DeleteAsync(TaskId, ct);
+                    hasScratch = false;
                     break;
                 case Step.Wait wait:
                     await WaitAsync(wait, ct);
@@ -105,13 +113,25 @@ internal sealed class TaskRunner(
         _signal.Set();
     }
 
+    private void Take(string sidecar, ProbeFinding finding)
+    {
+        Update(view => PodProgress.Heard(view, sidecar, finding));
+        _signal.Set();
+    }
+
     private async Task CallAsync(Step.Call call, CancellationToken ct)
     {
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var task = Begin(call, giveUp);
         try
         {
-            if (call is Step.Start && HasStrayPredecessor(task.Assignment))
+            if (call is InspectPod)
+            {
+                var containers = await calls.InspectPodAsync(task, giveUp.Token);
+                Update(view => PodProgress.Inspected(view, containers, agent.Moment));
+                return;
+            }
+            if (call is Step.Start or StartMember { IsRestart: false } && HasStrayPredecessor(task.Assignment))
                 throw new RuntimeException(RuntimeFailure.NotYet, "waiting for the previous task's container to stop");
             var found = await calls.MakeAsync(task, call, giveUp.Token);
             Update(view => TaskProgress.Succeed(view, call, found));
@@ -141,16 +161,16 @@ internal sealed class TaskRunner(
     private TaskRecord Begin(Step.Call call, CancellationTokenSource giveUp)
     {
         Update(view => TaskProgress.Begin(view, call));
-        if (call is Step.Start && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
+        if (call is Step.Start or StartMember && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
             Update(view => view with { Task = view.Task with { Boot = boot } });
         lock (_lock)
         {
             _mayGoOn = false;
-            if (call is Step.Inspect)
+            if (call is Step.Inspect or InspectPod)
                 (_hinted, _lookedAt) = (false, agent.Now);
-            if (call is Step.Prepare)
+            if (call is Step.Prepare or StopSidecar)
                 _preparing = giveUp;
-            if (call is Step.Start)
+            if (call is Step.Start or StartMember)
                 _starting = giveUp;
             EndWaits();
             return _view.Task;
@@ -193,7 +213,10 @@ internal sealed class TaskRunner(
     /// <summary>Ends waits that have become pointless. Under the lock.</summary>
     private void EndWaits()
     {
-        if (_view.Task.ContainerId.Length > 0 || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
+        var isThere = _view.Task.IsPod
+            ? _view.Seen is ContainerFinding.Seen { Container.State: not ContainerState.Created }
+            : _view.Task.ContainerId.Length > 0;
+        if (isThere || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
             _contained.TrySetResult();
         var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
         if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)

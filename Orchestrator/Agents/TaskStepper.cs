@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
@@ -36,6 +37,8 @@ public static class TaskStepper
     public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
     {
         var step = Decide(task, seen, now);
+        if (task.IsPod)
+            step = PodStepper.Decide(task, seen, step, now);
         return step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.LongestPause
             ? new Step.Wait(retry)
             : step;
@@ -208,7 +211,7 @@ public static class TaskStepper
             // Others send no new connections to one that runs with an error.
             Error = task.Unready.Length > 0 ? $"not ready: {task.Unready}" : "",
         };
-        status = PortDetector.Apply(task, running, status, now);
+        status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
         if (status.State != known.State || !task.IsKnownAs(status))
             return new Step.Report(status);
         if (question is null)
@@ -262,7 +265,7 @@ public static class TaskStepper
     }
 
     private static bool HasReadyProbe(TaskRecord task) =>
-        ServiceOptions.Readiness.Read(task.Assignment.ServiceLabels) is not null;
+        ProbeOptions.DelaysReadiness(task.Assignment.ServiceLabels);
 
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
         running.StartedAt ?? task.Status.Timestamp;
@@ -301,7 +304,12 @@ public abstract record Step
     public sealed record Start(string ContainerId) : Call;
 
     /// <param name="Unhealthy">because of its health check, not because the managers want it</param>
-    public sealed record Stop(string ContainerId, TimeSpan Grace, bool Unhealthy) : Call;
+    /// <remarks>Stops all containers of a pod, as <see cref="Remove"/> deletes them all.</remarks>
+    public sealed record Stop(string ContainerId, TimeSpan Grace, bool Unhealthy) : Call
+    {
+        /// <inheritdoc cref="PodRecord.Ending"/>
+        public TaskStatus? Ending { get; init; }
+    }
 
     /// <summary>Kill and delete the container.</summary>
     public sealed record Remove(string ContainerId) : Call;
@@ -357,6 +365,13 @@ public abstract record ContainerFinding
 
     /// <summary>There is no container.</summary>
     public static ContainerFinding Absent { get; } = new None();
+
+    /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
+    public ImmutableArray<ContainerObservation>? Members { get; init; }
+
+    /// <summary>The main container or another one of the pod.</summary>
+    public bool AnyRuns => this is Seen { Container.State: ContainerState.Running }
+        || (Members is { } members && members.Any(member => member.State == ContainerState.Running));
 
     public static ContainerFinding Of(ContainerObservation? container) =>
         container is null ? Absent : new Seen(container);

@@ -89,7 +89,7 @@ internal sealed partial class Worker : IDisposable
             runner.Retry();
 
         static bool IsWaiting(TaskRecord task) => task is { Status.State: TaskState.Preparing, RetryAt: not null }
-            && task.Assignment.Template.Container.NamesFiles;
+            && task.Assignment.Template.NamesFiles();
     }
 
     /// <summary>Renews service account tokens, and resumes the tasks that wait for their first one.</summary>
@@ -199,7 +199,7 @@ internal sealed partial class Worker : IDisposable
         }
         foreach (var runner in _runners.All())
         {
-            if (runner.View.Task.ContainerId == container)
+            if (runner.View.Task.HasContainer(container))
                 runner.Hint();
         }
     }
@@ -211,7 +211,11 @@ internal sealed partial class Worker : IDisposable
             await _sweep.WaitAsync(_agent.Options.SweepInterval, ct);
             try
             {
+                // Read first: only then has the comparison given every remaining container a runner.
+                var knowsAll = Volatile.Read(ref _knowsAll);
                 Compare(await _directory.ListAsync(ct));
+                if (knowsAll)
+                    await _runners.Scratch.KeepOnlyAsync(task => _runners.Find(task) is not null, ct);
             }
             catch (RuntimeException e)
             {
@@ -233,8 +237,11 @@ internal sealed partial class Worker : IDisposable
         foreach (var runner in _runners.All())
         {
             var (task, seen) = runner.View;
-            var others = containers[runner.TaskId].ToLookup(container => task.IsOwn(container));
-            if (seen.DiffersFrom(others[true].FirstOrDefault()))
+            var others = containers[runner.TaskId]
+                .ToLookup(container => task.IsOwn(container) || task.HasMember(container));
+            if (task.IsPod
+                ? !task.Status.State.IsTerminal() || others[true].Any(own => own.State == ContainerState.Running)
+                : seen.DiffersFrom(others[true].FirstOrDefault()))
                 runner.Hint();
             doubles.AddRange(others[false].Where(container => container.State == ContainerState.Running)
                 .Select(container => new TaskCopy(task, container.ContainerId)));
@@ -245,7 +252,7 @@ internal sealed partial class Worker : IDisposable
         foreach (var container in listed.Where(container => _runners.Find(container.TaskId) is null))
         {
             LogLeftover(container.ContainerId, container.TaskId.Value);
-            _runners.CleanUp(container);
+            _runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.Member.Length > 0));
         }
     }
 

@@ -246,6 +246,11 @@ internal static class StatusDecision
         Message = Limited(status.Message),
         Error = Limited(status.Error),
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
+        Containers = level < Formats.Pods || status.Containers.IsEmpty ? [] :
+        [
+            .. status.Containers.Where(one => Enum.IsDefined(one.State)).Take(TaskContainers.MaxPodContainers)
+                .Select(one => one with { Name = Limited(one.Name), ContainerId = Limited(one.ContainerId) }),
+        ],
         Detected = level < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
         {
             Exposed = IsPort(detected.Exposed) ? detected.Exposed : 0,

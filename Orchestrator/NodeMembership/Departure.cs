@@ -78,6 +78,9 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
                 await runtime.RemoveAsync(task.ContainerId, limit.Token);
             }));
             await runtime.KeepNetworksAsync([], limit.Token);
+            var scratch = new ScratchVolumes(new DataPaths(context.Options.DataDirectory).Agent);
+            foreach (var task in scratch.Tasks)
+                await scratch.DeleteAsync(task, limit.Token);
             if (HostMemory.Find(context.Options.DataDirectory) is var secrets && Directory.Exists(secrets))
                 Directory.Delete(secrets, recursive: true);
         }

@@ -3,8 +3,8 @@ using Orchestrator.Model;
 namespace Orchestrator.Runtime;
 
 /// <summary>
-/// What starts tasks on a host. Calls are idempotent by task id, so that a daemon that was killed at any moment can
-/// call again.
+/// What starts tasks on a host. Calls are idempotent by task id and member, so that a daemon that was killed at any
+/// moment can call again.
 /// It sees and touches only what carries the label of this cluster's tasks.
 /// </summary>
 public interface IContainerRuntime : IAsyncDisposable
@@ -28,6 +28,9 @@ public interface IContainerRuntime : IAsyncDisposable
 
     /// <summary>Starts it; does nothing when it runs already.</summary>
     Task StartAsync(string containerId, CancellationToken ct);
+
+    /// <summary>Starts a sidecar again after it has exited. It keeps its id, its mounts and its log.</summary>
+    Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
 
     /// <summary>
     /// Stop signal, then kill after the grace period; does nothing when it has ended. Completes when it has.
@@ -131,10 +134,19 @@ public sealed record RuntimeTask(
     /// <summary>The host's file that is to be its <c>/etc/resolv.conf</c>; empty: the runtime's own.</summary>
     public string ResolverFile { get; init; } = "";
 
+    /// <summary>What follows the host name in its full name; empty for nothing.</summary>
+    public string Domain { get; init; } = "";
+
     /// <summary>Its secrets and configs; null when it has none.</summary>
     public TaskFolder? Files { get; init; }
 
     public TaskPrivileges Privileges { get; init; } = new();
+
+    /// <summary>Null for a task with one container.</summary>
+    public PodRole? Pod { get; init; }
+
+    /// <summary>They are not among the container's mounts. The agent creates and deletes their directories.</summary>
+    public ImmutableArray<ScratchMount> Scratch { get; init; } = [];
 
     /// <summary>A secret: never logged.</summary>
     public string RegistryAuth { get; init; } = "";
@@ -211,6 +223,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 
     /// <summary>Why exit code 0 does not mean completion; set by the agent, and otherwise empty.</summary>
     public string Interruption { get; init; } = "";
+
+    /// <summary>The last output of a failed init container; set by the agent, and otherwise empty.</summary>
+    public string LastLine { get; init; } = "";
 
     public DateTimeOffset? StartedAt { get; init; }
 

@@ -90,7 +90,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         var needed = await FrameStream.ReadFrameAsync<NeededImages>(stream, FrameLimits.FromManager, ct)
             ?? throw new EndOfStreamException();
         var reply = await images.PruneAsync(
-            needed.Images.Concat(runners.Records().Select(task => task.Assignment.Template.Container.Image)),
+            needed.Images.Concat(runners.Records().SelectMany(task => task.Assignment.Template.AllImages())),
             request.MinAge,
             isPushed => request.Operation == ImageOperation.Prune || storage.Disks.Measure().Pressure.Length > 0
                 || (isPushed && images.Pushed.Length > PushedImage.CollectAbove),

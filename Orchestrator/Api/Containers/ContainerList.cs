@@ -58,11 +58,15 @@ internal static class ContainerList
     private static async Task<JsonNode[]> ReadAsync(HttpContext http, EngineView view, NodeEngine engine, string target)
     {
         var list = await engine.GetAsync(target, http.RequestAborted, http.Version());
-        var containers = list.Items();
+        // A pod is shown by its main container.
+        JsonNode[] containers = [.. list.Items().Where(container => http.Flag("all") || !IsPodMember(container))];
         (list as JsonArray)?.Clear();
         await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
         return containers;
     }
+
+    private static bool IsPodMember(JsonNode container) => container.Field("Labels").Text(LabelNames.Member)
+        .StartsWith($"{container.Field("Labels").Text(LabelNames.TaskId)}/", StringComparison.Ordinal);
 
     /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>
     private static JsonNode[] LastKnown(StateSnapshot state, NodeId node, ListFilters filters, bool all)

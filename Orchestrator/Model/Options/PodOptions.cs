@@ -25,7 +25,7 @@ public static class PodOptions
         RequiredAbility = AgentAbilities.Pods,
     };
 
-    public static readonly ServiceOption<string> PreStop = new("swarmnet.pre-stop", Text("command"))
+    public static readonly ServiceOption<string> PreStop = new("swarmnet.pre-stop", CommandLine())
     {
         Flag = "--pre-stop",
         Help = "Command to run before the stop signal, within the grace period: a shell line or a JSON array",
@@ -46,4 +46,23 @@ public static class PodOptions
     };
 
     public static ImmutableArray<ServiceOption> All { get; } = [MainName, SharesPid, PreStop, PreStopSleep];
+
+    /// <returns>the program and its arguments; empty if the container has no pre-stop command</returns>
+    public static ImmutableArray<string> PreStopCommand(IReadOnlyDictionary<string, string> options) =>
+        PreStop.Read(options) switch
+        {
+            "" => [],
+            var text => IsArray(text) ? ProbeSyntax.ArgumentsOf(text) : ["/bin/sh", "-c", text],
+        };
+
+    private static OptionType<string> CommandLine() => new("command", text =>
+        text.Contains('\0', StringComparison.Ordinal) || (IsArray(text.Trim()) && ProbeSyntax.ArgumentsOf(text).IsEmpty)
+            ? new("", "a shell command, or a JSON array such as [\"nginx\", \"-s\", \"quit\"]")
+            : new(text.Trim()))
+    {
+        Empty = "",
+    };
+
+    /// <summary>A shell line may start with <c>[</c> too, but then with a space after it, and is no JSON.</summary>
+    private static bool IsArray(string text) => text is ['[', '"' or ']', ..] || !ProbeSyntax.ArgumentsOf(text).IsEmpty;
 }

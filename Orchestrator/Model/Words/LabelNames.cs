@@ -41,6 +41,11 @@ public static class LabelNames
 
     public const string TaskId = "swarmnet.task.id";
 
+    /// <summary>
+    /// <c>TASK/NAME</c>, on every container of a pod but the main one. With the task's id, no image can supply it.
+    /// </summary>
+    public const string Member = "swarmnet.task.member";
+
     /// <summary>The namespace of a task. Always set, so that neither a spec nor an image can supply it.</summary>
     public const string Namespace = "swarmnet.namespace";
 
@@ -74,6 +79,6 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
-        Namespace, Service,
+        Namespace, Service, Member,
     ];
 }

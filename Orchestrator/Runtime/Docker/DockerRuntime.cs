@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Docker.DotNet;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 using Engine = Docker.DotNet.Models;
 
@@ -37,6 +38,7 @@ public sealed class DockerRuntime(
     private static readonly TimeSpan ChangePatience = TimeSpan.FromSeconds(50);
 
     private readonly ContainerCreator _creator = new(client, cluster, time, log, images);
+    private readonly PodCreator _pods = new(client);
     private readonly NetworkJoins _joins = new(client);
     private readonly EventWatcher _events = new(client, cluster, time, log);
     private readonly ContainerLogReader _logs = new(client);
@@ -84,7 +86,9 @@ public sealed class DockerRuntime(
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
         Invariant.Require(task.ClusterId == cluster, "a runtime makes containers of its own cluster only");
-        var id = await _creator.CreateAsync(task, ct);
+        var id = await (task.Pod is { } role
+            ? _pods.CreateAsync(_creator, task, role, ct)
+            : _creator.CreateAsync(task, ct));
         _owned.AddComplete(id);
         return id;
     }
@@ -97,6 +101,7 @@ public sealed class DockerRuntime(
             await _joins.CompleteAsync(unknown, ct);
             _owned.AddComplete(containerId);
         }
+        _creator.Subpaths.Prepare(containerId);
         try
         {
             await StartNowAsync(containerId, ct);
@@ -135,6 +140,7 @@ public sealed class DockerRuntime(
         await EndAsync(
             (docker, token) => docker.Containers.RemoveContainerAsync(containerId, whole, token), ChangePatience, ct);
         _owned.Remove(containerId);
+        _creator.Subpaths.Release(containerId);
         await _creator.Networks.ReleaseAsync(ct);
     }
 
@@ -158,6 +164,7 @@ public sealed class DockerRuntime(
         var listed = containers.Select(summary => ObservationReader.Read(summary, cluster))
             .OfType<ContainerObservation>().ToArray();
         _owned.Replace(listed.Select(container => container.ContainerId));
+        await _creator.ReleaseLostSubpathsAsync(containers.Select(container => container.ID), ct);
         await Parallel.ForAsync(
             0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = InspectsAtOnce, CancellationToken = ct },
             async (i, token) =>
@@ -166,6 +173,32 @@ public sealed class DockerRuntime(
                     listed[i] = await InspectAsync(listed[i].ContainerId, token) ?? Gone(listed[i]);
             });
         return [.. listed.Where(container => container.ContainerId.Length > 0)];
+    }
+
+    public async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct)
+    {
+        var query = new Engine.ContainersListParameters
+        {
+            All = true, Filters = Filters.Of(("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task}"])),
+        };
+        var listed = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        // Oldest first: a copy is newer than its original.
+        var found = await Task.WhenAll(listed.Reverse().Select(container => InspectAsync(container.ID, ct)));
+        return [.. found.OfType<ContainerObservation>().Where(container => container.TaskId == task)];
+    }
+
+    /// <summary>A daemon that systemd confines has a mount namespace of its own, whose mounts no engine sees.</summary>
+    /// <returns>the engine's as a path; null if it is the daemon's, or the engine's process is not visible</returns>
+    public async Task<string?> FindMountNamespaceAsync(CancellationToken ct)
+    {
+        const int SocketLevel = 1, PeerCredentials = 17;
+        var credentials = new byte[3 * sizeof(int)];
+        await using (var connection = await client.ConnectAsync(ct))
+            connection.Socket.GetRawSocketOption(SocketLevel, PeerCredentials, credentials);
+        var path = $"/proc/{BitConverter.ToInt32(credentials)}/ns/mnt";
+        return new FileInfo(path).LinkTarget is { } space && space != new FileInfo("/proc/self/ns/mnt").LinkTarget
+            ? path
+            : null;
     }
 
     public IReadOnlySet<string> FindDead(IEnumerable<string> containerIds) => _processes.FindDead(containerIds);

@@ -14,10 +14,18 @@ internal static class EngineSecurity
         var (host, privileges) = (body.HostConfig!, task.Privileges);
         host.SecurityOpt = Options(task).ToList() is { Count: > 0 } options ? options : null;
         host.Privileged = privileges.Privileged;
+        if (task.Pod is { } role)
+            host.IpcMode = role.IsPause ? "shareable" : $"container:{role.PauseId}";
+        if (task.Pod is { SharesPid: true })
+            host.PidMode = host.IpcMode;
         if (privileges.HostPid)
             host.PidMode = "host";
         foreach (var (source, target, permissions) in privileges.Devices)
             host.Devices!.Add(new() { PathOnHost = source, PathInContainer = target, CgroupPermissions = permissions });
+        // Only a bind can relabel a directory for SELinux, and may have a source that does not exist yet.
+        foreach (var scratch in task.Scratch)
+            host.Binds =
+                [.. host.Binds ?? [], $"{scratch.Source}:{scratch.Target}:{(scratch.ReadOnly ? "ro" : "rw")},z"];
         if (privileges.ServiceAccount is { } account)
         {
             host.Binds = [.. host.Binds ?? [], $"{account.FilesPath}:{ServiceAccountFolder.MountPoint}:ro,z"];

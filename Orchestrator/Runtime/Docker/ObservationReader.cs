@@ -22,6 +22,7 @@ internal static class ObservationReader
         var phase = Phase(state.Status, startedAt is not null);
         return new ContainerObservation(id, task, phase)
         {
+            Member = ContainerLabels.MemberOf(details.Config?.Labels, task),
             Pid = phase == ContainerState.Running ? (int)state.Pid : 0,
             ExitCode = phase == ContainerState.Exited ? (int)state.ExitCode : null,
             OutOfMemory = state.OOMKilled,
@@ -47,6 +48,7 @@ internal static class ObservationReader
             return null;
         return new ContainerObservation(id, task, Phase(summary.State, wasStarted: true))
         {
+            Member = ContainerLabels.MemberOf(summary.Labels, task),
             Health = HealthOfStatus(summary.Status ?? ""),
             Ports = Ports(summary.Ports ?? []),
             Tty = ContainerLabels.Find(summary.Labels, LabelNames.Tty) is not null,

@@ -28,7 +28,8 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
             ("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task.Value}"]), ("status", ["running"]));
         var running = await client.AskAsync(
             (docker, token) => docker.Containers.ListContainersAsync(new() { Filters = filters }, token), ct);
-        return running.FirstOrDefault(summary => ObservationReader.Read(summary, cluster)?.TaskId == task);
+        return running.FirstOrDefault(
+            summary => ObservationReader.Read(summary, cluster) is { Member: "" } main && main.TaskId == task);
     }
 }
 

@@ -33,8 +33,10 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
     internal ContainerObservation Observe(ProcessPlan plan)
     {
         var directory = At(plan.TaskId.Value);
-        var seen =
-            new ContainerObservation(plan.TaskId.Value, plan.TaskId, ContainerState.Created) { Ports = plan.Ports };
+        var seen = new ContainerObservation(plan.TaskId.Value, plan.Owner, ContainerState.Created)
+        {
+            Member = plan.Member, Ports = plan.Ports,
+        };
         var run = RunRecord.Load(directory.RunFile);
         if (ExitRecord.Load(directory.ExitFile) is { } exit)
             return Ended(seen, run, exit);

@@ -5,7 +5,17 @@ namespace Orchestrator.Runtime.Processes;
 /// <summary>What to run, worked out in full: the shim adds nothing to it. Kept as the file <c>spec</c>.</summary>
 internal sealed record ProcessPlan
 {
+    /// <summary>For a member of a pod, see <see cref="PodProcesses.IdOf"/>.</summary>
     internal required TaskId TaskId { get; init; }
+
+    /// <summary>The id of the task that it is a member of; empty for a main process.</summary>
+    internal string Pod { get; init; } = "";
+
+    /// <inheritdoc cref="ContainerObservation.Member"/>
+    internal string Member { get; init; } = "";
+
+    /// <summary>The task as the cluster knows it.</summary>
+    internal TaskId Owner => Pod.Length > 0 ? new TaskId(Pod) : TaskId;
 
     internal required ClusterId ClusterId { get; init; }
 
@@ -49,6 +59,8 @@ internal sealed record ProcessPlan
     {
         var file = new FieldFile();
         file.Add("task", TaskId.Value);
+        file.Add("pod", Pod);
+        file.Add("member", Member);
         file.Add("cluster", ClusterId.Value);
         file.AddAll("arg", Argv);
         file.Add("prefix", PrefixLength);
@@ -83,6 +95,8 @@ internal sealed record ProcessPlan
         return new ProcessPlan
         {
             TaskId = new TaskId(file.Text("task")),
+            Pod = file.Text("pod"),
+            Member = file.Text("member"),
             ClusterId = new ClusterId(file.Text("cluster")),
             Argv = argv,
             PrefixLength = (int)file.Number("prefix"),

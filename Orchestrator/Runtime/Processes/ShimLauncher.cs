@@ -39,7 +39,7 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
             if (await process.StandardOutput.ReadLineAsync(either.Token) is { } thread)
             {
                 patience.CancelAfter(Timeout.InfiniteTimeSpan);
-                await options.JoinNetworks(plan.TaskId, int.Parse(thread), plan.Space.Attachments, ct);
+                await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Space.Attachments, ct);
                 patience.CancelAfter(Patience);
                 await word.BaseStream.WriteAsync(Go, either.Token);
             }

@@ -22,7 +22,10 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
     private readonly PartialLine _stderr = new();
     private readonly MemoryStream _batch = new();
     private SafeFileHandle? _file;
-    private int _number;
+
+    /// <summary>A restarted sidecar continues with the next file.</summary>
+    private int _number = directory.LogNumbers().LastOrDefault();
+
     private long _length;
     private long _lost;
 

@@ -1,0 +1,175 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Primitives.Archives;
+using Orchestrator.Primitives.Tunnels;
+using Orchestrator.Runtime.Processes;
+
+namespace Orchestrator.Runtime;
+
+/// <summary>
+/// The directories of scratch volumes: <c>TASK/NAME</c> below the root. No runtime knows them as volumes. Every call
+/// can be repeated after a crash.
+/// </summary>
+/// <param name="agentDirectory">the root is beside it, because a forced leave deletes it while tasks run</param>
+public sealed class ScratchVolumes(string agentDirectory)
+{
+    private const UnixFileMode OwnerOnly = (UnixFileMode)0b111_000_000;
+    private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
+
+    /// <summary>In the directory of a volume in memory, where the tmpfs hides it.</summary>
+    private const string NotMounted = ".swarmnet-not-mounted";
+
+    private readonly string _root = Path.TrimEndingDirectorySeparator(agentDirectory) + "-scratch";
+
+    /// <summary>The tasks that have scratch volumes.</summary>
+    public ImmutableArray<TaskId> Tasks => Directory.Exists(_root)
+        ? [.. Directory.EnumerateDirectories(_root).Select(path => new TaskId(Path.GetFileName(path)))]
+        : [];
+
+    public static bool IsRoot => Native.EffectiveUser() == 0;
+
+    public string DirectoryOf(TaskId task) => Path.Combine(_root, task.Value);
+
+    /// <summary>Creates the volumes that are missing.</summary>
+    /// <param name="engineMounts">the engine's mount namespace, if it is not the daemon's</param>
+    /// <param name="pinsSubpaths">
+    /// just before an engine starts the container: an earlier container may have created or replaced the subpath
+    /// </param>
+    /// <exception cref="RuntimeException">Rejected: the host refuses</exception>
+    public static Task CreateAsync(ImmutableArray<ScratchMount> mounts, string? engineMounts, bool pinsSubpaths) =>
+        DedicatedThread.RunIsolatedAsync(() =>
+        {
+            foreach (var mount in mounts)
+                try
+                {
+                    if (engineMounts is not null)
+                    {
+                        Check(Native.Unshare(Native.OwnDirectory), "enter the engine's mount namespace");
+                        TaskSpace.Enter(engineMounts, Native.NewMounts);
+                    }
+                    Create(mount);
+                    if (pinsSubpaths && mount.Subpath.Length > 0)
+                        Pin(mount);
+                }
+                catch (Exception e) when (
+                    e is IOException or UnauthorizedAccessException or Win32Exception or TaskAccessException)
+                {
+                    throw new RuntimeException(
+                        RuntimeFailure.Rejected, $"scratch volume at {mount.Target}: {e.Message}", e);
+                }
+            return true;
+        });
+
+    /// <summary>None of the task's containers may run.</summary>
+    /// <exception cref="IOException">some files remain</exception>
+    public async Task DeleteAsync(TaskId task, CancellationToken ct)
+    {
+        var directory = DirectoryOf(task);
+        if (!Directory.Exists(directory))
+            return;
+        // Deleting a mount point also detaches the mounts on it in other namespaces.
+        foreach (var entry in Directory.GetFileSystemEntries(directory))
+            Unmount(entry);
+        // The framework can delete neither names that are not UTF-8 nor trees deeper than PATH_MAX.
+        var start = new ProcessStartInfo("/bin/rm", ["-rf", "--", directory]) { RedirectStandardError = true };
+        var errors = new OutputTail();
+        try
+        {
+            using var rm = Process.Start(start)!;
+            await errors.AddAllAsync(rm.StandardError.BaseStream, ct);
+            await rm.WaitForExitAsync(ct);
+        }
+        catch (Win32Exception e)
+        {
+            throw new IOException(e.Message, e);
+        }
+        if (Directory.Exists(directory))
+            throw new IOException($"cannot delete {directory}: {errors.Text}");
+    }
+
+    private static void Create(ScratchMount mount)
+    {
+        var mode = mount.Group is null ? Everyone : Everyone | UnixFileMode.SetGroup;
+        if (!Directory.Exists(mount.Directory))
+        {
+            // Renamed when it is complete: the task may change the mode of an existing volume.
+            var unfinished = mount.Directory + "~";
+            Directory.CreateDirectory(Path.GetDirectoryName(mount.Directory)!, OwnerOnly);
+            Directory.CreateDirectory(unfinished);
+            if (mount.MemoryBytes is not null)
+                File.WriteAllBytes(Path.Combine(unfinished, NotMounted), []);
+            TaskFolder.Give(unfinished, 0, (uint)(mount.Group ?? 0), mode);
+            Directory.Move(unfinished, mount.Directory);
+        }
+        if (mount.MemoryBytes is not { } size || !File.Exists(Path.Combine(mount.Directory, NotMounted)))
+            return;
+        var options = string.Create(CultureInfo.InvariantCulture,
+            $"mode={Convert.ToString((int)mode, 8)},gid={mount.Group ?? 0}{(size > 0 ? $",size={size}" : "")}");
+        Check(Native.Mount("tmpfs", mount.Directory, "tmpfs", Native.NoSetUser | Native.NoDevices, options),
+            "mount a tmpfs");
+    }
+
+    /// <summary>An engine would follow a link that the task has put in place of the subpath, to any host file.
+    /// </summary>
+    private static void Pin(ScratchMount mount)
+    {
+        using var source = OpenSubpath(mount);
+        Unmount(mount.Pin);
+        if (Directory.Exists(mount.Pin))
+            Directory.Delete(mount.Pin);
+        File.Delete(mount.Pin);
+        if (Directory.Exists(PathOf(source)))
+            Directory.CreateDirectory(mount.Pin);
+        else
+            File.WriteAllBytes(mount.Pin, []);
+        Check(Native.Mount(PathOf(source), mount.Pin, null, Native.Bind, null), $"mount the subpath {mount.Subpath}");
+    }
+
+    /// <summary>Follows no link. A missing directory is created with the mode of the volume.</summary>
+    private static SafeFileHandle OpenSubpath(ScratchMount mount)
+    {
+        var mode = File.GetUnixFileMode(mount.Directory);
+        var handle = FileCalls.OpenRoot(mount.Directory);
+        var names = mount.Subpath.Split('/');
+        for (var i = 0; i < names.Length; i++)
+        {
+            using var parent = handle;
+            var path = $"{PathOf(parent)}/{names[i]}";
+            var isNew = FileCalls.CreateDirectory(parent, names[i], mode);
+            var kind = FileCalls.Stat(path, followsLink: false)?.Kind;
+            handle = (kind == PathKind.File && i == names.Length - 1
+                    ? FileCalls.OpenFile(path, followsLink: false)
+                    : FileCalls.OpenDirectory(parent, names[i]))
+                ?? throw new IOException($"{names[i]} in the subpath {mount.Subpath} " + kind switch
+                {
+                    null => "cannot be created",
+                    PathKind.Link => "is a symbolic link",
+                    _ => "is not a directory",
+                });
+            if (isNew)
+                File.SetUnixFileMode(handle, mode);
+        }
+        return handle;
+    }
+
+    private static void Unmount(string path)
+    {
+        while (Native.Unmount(path, Native.LazyUnmount) == 0)
+        {
+            // Mounts can be stacked.
+        }
+    }
+
+    private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{handle.DangerousGetHandle()}";
+
+    private static void Check(int result, string action)
+    {
+        if (result != 0)
+            throw new IOException($"cannot {action}: {Marshal.GetLastPInvokeErrorMessage()}");
+    }
+}
