@@ -17,7 +17,11 @@ internal static class TaskAccessRoutes
         {
             Description = $"Upgrades to a WebSocket with the subprotocol `{TaskAccessJson.Protocol}`, which exec.md describes. "
                 + "A request without an upgrade only returns the task that would be used.",
-            Parameters = [new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task.")],
+            Parameters =
+            [
+                new("id", "A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the name, ID or ID prefix of a task."),
+                new("container", "An init container or sidecar. Default: the main container."),
+            ],
             Response = RouteBody.Of(TaskAccessJson.Wire.TaskTargetDto),
             Errors = [400, 404, 409],
         };

@@ -85,23 +85,29 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
             new LogLine { TaskId = task, Stream = LogStream.Stdout, Timestamp = reading.ReadAt, Text = text }, ct);
     }
 
-    /// <returns>false if the container was never created</returns>
+    /// <returns>false if there is no container, or that of a pod has never started</returns>
     private async Task<bool> ReadMainAsync(
         TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
-        if (await FindAsync(task, options.Follow, ct) is not { } container)
+        var isPod = IsPod(task);
+        if (isPod && options.Follow)
+            await _members.WaitForMainAsync(task, ct);
+        if (await FindAsync(task, options.Follow, ct) is not { } container
+            || (isPod && container.State == ContainerState.Created))
             return false;
         await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
             await output.WriteAsync(line, ct);
         return true;
     }
 
-    /// <returns>null if a missing container is no gap: a pod's containers are created one after the other</returns>
+    /// <returns>null if a missing container is no gap: a pod's containers start one after the other</returns>
     private string? Absence(TaskId task, string name, LogOptions options) =>
-        runners.Find(task)?.View.Task.Assignment.Template.Pod is null ? "the task has no container on this node"
+        !IsPod(task) ? "the task has no container on this node"
         : options.AllContainers ? null
         : name.Length > 0 ? $"container {name} has not started"
         : "its main container has not started: use --all-containers to see the others";
+
+    private bool IsPod(TaskId task) => runners.Find(task)?.View.Task.Assignment.Template.Pod is not null;
 
     private async Task<ContainerObservation?> FindAsync(TaskId task, bool waits, CancellationToken ct)
     {

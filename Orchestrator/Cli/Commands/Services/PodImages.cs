@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Credentials;
 using Orchestrator.Cli.Specs;
 using Orchestrator.Registries;
 
@@ -13,10 +14,13 @@ internal static class PodImages
 
     /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
     /// <param name="auth">used only for the images of its own registry</param>
-    public static async Task PinAsync(
+    /// <returns>the credentials to store: these, or else those of the first other image that has some</returns>
+    public static async Task<string?> PinAsync(
         Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
         CancellationToken ct)
     {
+        if (auth == RegistryCredentials.None)
+            auth = await FindCredentialsAsync(run, spec, ct) ?? auth;
         var when = ImageFlags.WhenToResolve(run);
         foreach (var member in spec.PodContainers())
         {
@@ -41,5 +45,15 @@ internal static class PodImages
             if (resolves)
                 await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isOther ? null : old, ct);
         }
+        return auth;
+    }
+
+    private static async Task<string?> FindCredentialsAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        foreach (var member in spec.PodContainers())
+            if (ImageName.TryParse(member.ContainerSpec?.Image, out var image)
+                && await new CredentialStore(run.Context).FindAsync(image.Registry, ct) is { } found)
+                return found.ToHeader();
+        return null;
     }
 }

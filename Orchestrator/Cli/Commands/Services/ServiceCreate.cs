@@ -34,7 +34,7 @@ internal static class ServiceCreate
             throw CliException.Usage("--format requires --dry-run");
         var spec = await SpecBuilder.CreateAsync(run, ct);
         var auth = await ImageChoice.MakeAsync(run, spec, before: null, ct);
-        await PodImages.PinAsync(run, spec, PodImages.Of(null), auth, ct);
+        auth = await PodImages.PinAsync(run, spec, PodImages.Of(null), auth, ct);
         if (run.IsOn("--dry-run"))
             return await DryRun.RunAsync(run, spec, ct);
         var id = await ServiceUpdateCalls.CreateAsync(run, spec, auth, ct);

@@ -51,7 +51,7 @@ internal static class ServiceUpdate
                 auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
             else if (run.IsOn(ImageFlags.WithAuth))
                 auth = await ImageChoice.CredentialsAsync(run, member.ContainerSpec?.Image, ct);
-            await PodImages.PinAsync(run, service.Spec, podImages, auth, ct);
+            auth = await PodImages.PinAsync(run, service.Spec, podImages, auth, ct);
             if (run.IsOn("--dry-run"))
             {
                 SpecChanges.Write(run.Out, await ServiceUpdateCalls.PlanUpdateAsync(run, service, ct));
