@@ -46,16 +46,16 @@ internal sealed class PodCommandsTests
         await OutputAsync(daemon, "side\n", "exec", "-c", "log", "web", "printenv", "WHO");
         (await daemon.SwarmnetAsync("cp", "-c", "log", $"web:{Top}/log/file", $"{daemon.Scratch}/copy")).Succeeded();
         Assert.That(await File.ReadAllTextAsync($"{daemon.Scratch}/copy"), Is.EqualTo("page\n"));
-        Assert.That((await daemon.SwarmnetAsync("service", "logs", "--raw", "web")).Succeeded().Trim(), Is.EqualTo("page"));
-        Assert.That((await daemon.SwarmnetAsync("service", "logs", "--raw", "-c", "render", "web")).Succeeded().Trim(), Is.EqualTo("rendered"));
+        Assert.That((await daemon.SwarmnetAsync("service", "logs", "--raw", "web")).Succeeded(), Is.EqualTo("page"));
+        Assert.That((await daemon.SwarmnetAsync("service", "logs", "--raw", "-c", "render", "web")).Succeeded(), Is.EqualTo("rendered"));
         Assert.That(
             (await daemon.SwarmnetAsync("service", "logs", "--all-containers", "web")).Succeeded(),
             Does.Match(@"/render *\| rendered\n").And.Match(@"/log *\| watching\n").And.Match(@"/main *\| page"));
-        Assert.That((await daemon.SwarmnetAsync("exec", "-c", "lg", "web", "true")).Error, Does.Contain("use one of main, render, log"));
-        Assert.That((await daemon.SwarmnetAsync("exec", "-c", "render", "web", "true")).Error, Does.Contain("not running"));
+        Assert.That((await daemon.SwarmnetAsync("exec", "-c", "lg", "web", "true")).Errors, Does.Contain("use one of main, render, log"));
+        Assert.That((await daemon.SwarmnetAsync("exec", "-c", "render", "web", "true")).Errors, Does.Contain("not running"));
         Assert.That((await daemon.SwarmnetAsync("service", "ps", "web")).Succeeded(), Does.Contain("render exited 0, log running"));
         Assert.That(
-            (await daemon.SwarmnetAsync("top", "containers", "--format", "{{.Name}} {{.PIDs}}")).Succeeded().Trim(),
+            (await daemon.SwarmnetAsync("top", "containers", "--format", "{{.Name}} {{.PIDs}}")).Succeeded(),
             Is.EqualTo("web.1/log 1\nweb.1/main 1"));
     }
 
@@ -72,9 +72,9 @@ internal sealed class PodCommandsTests
         var task = (await OutputAsync(daemon, "\n", "service", "ps", "-q", "web")).Trim();
         await OutputAsync(daemon, "run", "service", "logs", "-c", "flaky", task);
         Assert.That(
-            (await daemon.SwarmnetAsync("service", "logs", "--follow", "--raw", "--all-containers", task)).Succeeded().Trim().Split('\n'),
+            (await daemon.SwarmnetAsync("service", "logs", "--follow", "--raw", "--all-containers", task)).Succeeded().Split('\n'),
             Is.EquivalentTo(["run", "run", "no"]));
-        Assert.That((await daemon.SwarmnetAsync("service", "logs", "web")).Error, Does.Contain("use --all-containers"));
+        Assert.That((await daemon.SwarmnetAsync("service", "logs", "web")).Errors, Does.Contain("use --all-containers"));
     }
 
     [Test]
