@@ -158,6 +158,7 @@ internal static class AssignmentDiff
             Slot = task.Slot,
             Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
             NodeId = node,
+            NodeAddress = state.Node(node)?.Status.Address ?? "",
             Desired = task.Desired,
             Known = task.Status,
             Template = spec.Template with

@@ -180,6 +180,9 @@ public sealed record Assignment
     /// <summary>The declared ports for domains and the mesh. A starting task is awaited on them.</summary>
     [Key(21)] public ImmutableArray<int> HttpPorts { get; init; } = [];
 
+    /// <inheritdoc cref="NodeStatus.Address"/>
+    [Key(22)] public string NodeAddress { get; init; } = "";
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

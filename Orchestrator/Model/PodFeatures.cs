@@ -1,3 +1,5 @@
+using Orchestrator.Model.Options;
+using Orchestrator.Model.Templating;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Model;
@@ -17,12 +19,14 @@ public static class PodFeatures
 
     /// <summary>
     /// The first feature of the template that needs <see cref="AgentAbilities.Pods"/>, in the plural, or null.
-    /// Allocates nothing.
+    /// Allocates nothing unless it has templates.
     /// </summary>
     public static string? FirstOf(TaskTemplate template) =>
         template.Pod is not null ? "init containers and sidecars"
         : template.Container.Mounts.Any(IsScratch) ? "scratch volumes"
         : template.Container.Secrets.Any(IsVariable) || template.Container.Configs.Any(IsVariable)
             ? "secrets and configs as environment variables"
+        : template.Container.Mounts.Any(ContainerOptions.IsWorldWritable) ? "world-writable volumes"
+        : TemplateExpander.HasPodFields(template.Container) ? "templates with an ordinal, an address or a namespace"
         : null;
 }

@@ -87,15 +87,9 @@ internal sealed class WriterGate
         if (!source.Contains("{{", StringComparison.Ordinal) || task.NodeId is not { } id
             || _state.Node(id) is not { } node)
             return source;
-        var spec = _state.SpecOf(task);
-        var assignment = new Assignment
-        {
-            TaskId = task.Id, ServiceId = task.ServiceId, ServiceName = spec.Name, ServiceLabels = spec.Labels,
-            Slot = task.Slot, NodeId = id, Template = spec.Template,
-        };
         try
         {
-            return TemplateExpander.Expand(source, TemplateContext.Of(assignment, node.Description));
+            return TemplateExpander.Expand(source, TemplateContext.Of(task, _state.SpecOf(task), node));
         }
         catch (TemplateException)
         {

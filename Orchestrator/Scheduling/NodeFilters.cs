@@ -280,6 +280,8 @@ internal static class NodeFilters
     private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
         !Can(AgentAbilities.Pods, group, candidate) && PodFeatures.FirstOf(group.Request.Spec.Template) is { } feature
             ? feature
+        : !Can(AgentAbilities.Pods, group, candidate)
+            && ContainerUser.HasOnlyGroup(group.Request.Spec.Template.Container.User) ? "a group without a user"
         : !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"

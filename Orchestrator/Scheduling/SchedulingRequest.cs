@@ -33,6 +33,7 @@ internal sealed class SchedulingRequest
             | (spec.Namespace.Length > 0 || Networks.Any(static one => !one.SharedWith.IsEmpty)
                 ? AgentAbilities.Teams : 0)
             | (PodFeatures.FirstOf(spec.Template) is null ? 0 : AgentAbilities.Pods)
+            | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
             | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
             | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
             | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);

@@ -28,6 +28,7 @@ internal static class VolumeMounts
         var context = new TemplateContext
         {
             ServiceId = service, ServiceName = spec.Name, ServiceLabels = spec.Labels, Slot = slot,
+            Namespace = spec.Namespace,
         };
         return
         [
@@ -41,14 +42,15 @@ internal static class VolumeMounts
 
     /// <summary>The successor of a task gets the same name, on any node.</summary>
     public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
-        && !mount.IsScratch() && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name");
+        && !mount.IsScratch() && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name")
+        && !Uses(mount, ".Task.IP");
 
     public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
 
     public static bool MayHoldUntrackedData(Mount mount) =>
         mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount) && !mount.IsScratch();
 
-    public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot");
+    public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot") || Uses(mount, ".Task.Ordinal");
 
     /// <summary>Several tasks of the service mount this same name at a time.</summary>
     public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>

@@ -61,6 +61,7 @@ internal static class ContainerList
         // A pod is shown by its main container.
         JsonNode[] containers = [.. list.Items().Where(container => http.Flag("all") || !IsPodMember(container))];
         (list as JsonArray)?.Clear();
+        Array.ForEach(containers, SecretRedaction.OfListed);
         await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
         return containers;
     }

@@ -48,6 +48,7 @@ public sealed record TemplateContext
         TaskName = task.TaskName,
         Slot = task.Slot,
         Namespace = task.Namespace,
+        NodeAddress = task.NodeAddress,
         TaskAddress = FirstAddress(
             task.Template, task.Networks.Select(joined => (joined.Network.Id.Value, joined.Address))),
     };
