@@ -26,7 +26,7 @@ internal sealed class PodLabTests
              "Mounts": [{"Type": "volume", "Source": "work", "Target": "/pod/work", "VolumeOptions": {DISK}}]}},
            {"Name": "side", "Kind": "sidecar", "Options": {"swarmnet.pull": "never", "swarmnet.startup.tcp": "81"},
             "ContainerSpec": {"Image": "busybox:local", "Command": ["sh", "-c",
-              "echo run >>/pod/fast/runs; echo started; trap exit TERM; busybox httpd -f -p 81 -h /pod/fast & echo $! >/pod/fast/pid; wait"],
+              "echo run >>/pod/fast/runs; echo started; trap exit TERM; busybox httpd -f -p 81 -h /pod/fast & echo $! >/pod/fast/pid; until rm /pod/fast/quit 2>/dev/null; do sleep 0.2; done"],
              "Mounts": [{"Type": "volume", "Source": "fast", "Target": "/pod/fast", "VolumeOptions": {MEMORY}}]}}]}}}
         """;
 
@@ -53,24 +53,24 @@ internal sealed class PodLabTests
         Assert.That(
             await InMainAsync("busybox wget -qO- http://127.0.0.1:81/runs; stat -c '%a %g' /pod/new /pod/fast; "
                 + "df -k /pod/fast | awk 'END { print $1, $2 }'; test -d /proc/$(cat /pod/fast/pid)"),
-            Is.EqualTo("run\n2777 2000\n2777 2000\ntmpfs 1024\n"));
+            Is.EqualTo("run\n2777 2000\n2777 2000\ntmpfs 1024"));
         if (runtime == "docker")
         {
             var listed = (await api.ReadAsync("/containers/json")).AsArray();
             Assert.That(listed.Select(container => (string?)container!["Id"]), Is.EqualTo(new[] { task.ContainerId }));
             const string Identity = "hostname; readlink /proc/self/ns/ipc";
-            Assert.That(await lab.DockerAsync(1, "exec", $"web.1.{task.Id}.side", "sh", "-c", Identity), Is.EqualTo(await InMainAsync(Identity)));
+            Assert.That((await lab.DockerAsync(1, "exec", $"web.1.{task.Id}.side", "sh", "-c", Identity)).Trim(), Is.EqualTo(await InMainAsync(Identity)));
             Assert.That(await lab.DockerAsync(1, "volume", "ls", "-q"), Is.Empty);
         }
 
         await cluster.Manager.Kill9Async();
         await cluster.Manager.StartAgainAsync();
         await Eventually.Get("a command in the sidecar",
-            () => cluster.RunAsync("service", "exec", "--container", "side", "web", "sh", "-c", "kill $(cat /pod/fast/pid)"),
-            result => result.ExitCode == 0 || result.ExitCode == 137);
+            () => cluster.RunAsync("exec", "--container", "side", "web", "true"), result => result.ExitCode == 0);
+        await InMainAsync("touch /pod/fast/quit");
         await Eventually.Get("the sidecar's restart", () => api.TasksAsync("web"), tasks =>
             tasks is [{ IsRunning: true, Error: "" } only] && (int?)only.Json["Status"]!["Containers"]![1]!["Restarts"] == 1);
-        Assert.That(await InMainAsync("cat /pod/fast/runs /pod/www/page"), Is.EqualTo("run\nrun\nfilled\n"));
+        Assert.That(await InMainAsync("cat /pod/fast/runs /pod/www/page"), Is.EqualTo("run\nrun\nfilled"));
         Assert.That((await cluster.RunAsync("service", "logs", "--raw", "--container", "side", "web")).Succeeded().Split("started"), Has.Length.EqualTo(3));
 
         (await cluster.RunAsync("service", "rm", "web")).Succeeded();
@@ -92,7 +92,7 @@ internal sealed class PodLabTests
         await Eventually.Get("the refusal of a link as a subpath", () => api.TasksAsync("web"), tasks =>
             tasks is [{ State: "failed" } only] && only.Error.Contains("is a symbolic link", StringComparison.Ordinal));
 
-        async Task<string> InMainAsync(string script) => (await cluster.RunAsync("service", "exec", "web", "sh", "-ec", script)).Succeeded();
+        async Task<string> InMainAsync(string script) => (await cluster.RunAsync("exec", "web", "sh", "-ec", script)).Succeeded();
     }
 
     private static JsonNode Service() => JsonNode.Parse(Spec.Replace("SERVE", Serve, StringComparison.Ordinal)
