@@ -7,6 +7,16 @@ namespace Orchestrator.Agents.Streams;
 internal static class PodUsage
 {
     /// <exception cref="RuntimeException">the main container cannot be measured</exception>
+    public static async Task<ContainerStats> ReadAsync(IContainerRuntime runtime, TaskRecord task, CancellationToken ct)
+    {
+        var total = await ReadAsync(runtime, task.ContainerId, task.Status.Containers, ct);
+        // An engine reports network counters only for the container that owns the network.
+        return total.Network is null && task.Pod?.Find(PodRole.Pause) is { ContainerId: [_, ..] pause }
+            ? total with { Network = (await runtime.StatsAsync(pause, ct)).Network }
+            : total;
+    }
+
+    /// <exception cref="RuntimeException">the main container cannot be measured</exception>
     public static async Task<ContainerStats> ReadAsync(
         IContainerRuntime runtime, string main, ImmutableArray<PodContainerStatus> members, CancellationToken ct)
     {
@@ -26,14 +36,12 @@ internal static class PodUsage
         return total;
     }
 
-    /// <summary>The containers share one network, so its counters are taken once.</summary>
     private static ContainerStats Add(ContainerStats total, string name, ContainerStats part) => total with
     {
         CpuNanoseconds = total.CpuNanoseconds + part.CpuNanoseconds,
         MemoryBytes = total.MemoryBytes + part.MemoryBytes,
         Pids = total.Pids + part.Pids,
         Disk = (total.Disk, part.Disk) is ({ } a, { } b) ? new(a.In + b.In, a.Out + b.Out) : total.Disk ?? part.Disk,
-        Network = total.Network ?? part.Network,
         Containers = total.Containers.Add(ShareOf(name, part)),
     };
 

@@ -69,9 +69,9 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     /// <returns>null when the task has no container</returns>
     public async Task<TaskStats?> ReadStatsAsync(TaskId task, CancellationToken ct)
     {
-        if (runners.Find(task)?.View.Task is not { ContainerId: { Length: > 0 } container } record)
+        if (runners.Find(task)?.View.Task is not { ContainerId.Length: > 0 } record)
             return null;
-        var stats = await PodUsage.ReadAsync(agent.Runtime, container, record.Status.Containers, ct);
+        var stats = await PodUsage.ReadAsync(agent.Runtime, record, ct);
         return new TaskStats { TaskId = task, ReadAt = agent.Now, Stats = stats };
     }
 
