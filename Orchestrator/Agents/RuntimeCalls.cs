@@ -269,6 +269,12 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             DriverOptions = joined.DriverOptions,
         };
 
+    /// <summary>An engine refuses a limit above its number of CPUs, although such a limit always holds.</summary>
+    private ResourceLimits WithinNode(ResourceLimits limits) =>
+        node().Resources.NanoCpus is > 0 and var cpus && limits.NanoCpus > cpus
+            ? limits with { NanoCpus = cpus }
+            : limits;
+
     /// <param name="task">the view of the container</param>
     /// <param name="member">null for the main container</param>
     private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
@@ -286,7 +292,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
                 task.TaskName, GrantedResources.AddTo(container, task.Granted))
             {
-                Limits = task.Template.Resources?.Limits ?? new(),
+                Limits = WithinNode(task.Template.Resources?.Limits ?? new()),
                 HostPorts = isForItself ? [] : task.HostPorts,
                 OwnPorts = isForItself ? [.. task.HostPorts, .. task.IngressPorts] : [],
                 Namespace = task.Namespace,

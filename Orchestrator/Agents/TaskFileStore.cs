@@ -27,6 +27,9 @@ internal sealed class TaskFileStore(string root)
 
     private const string AccountSuffix = ".account";
 
+    /// <summary>Between the task's id and the name of an init container or sidecar.</summary>
+    private const char MemberSeparator = '+';
+
     private readonly Lock _gate = new();
     private ImmutableDictionary<FileId, TaskFileContent> _sent = ImmutableDictionary<FileId, TaskFileContent>.Empty;
 
@@ -106,17 +109,18 @@ internal sealed class TaskFileStore(string root)
 
     /// <summary>Has the task's files ready; does nothing when they are.</summary>
     /// <param name="container">the result of <see cref="ContainerSetup.Apply"/></param>
+    /// <param name="member">its name in the pod; empty for the main container</param>
     /// <returns>null: it names neither secrets nor configs</returns>
     /// <exception cref="RuntimeException">
     /// NotYet: a manager has to send them first; Rejected: they cannot be made here
     /// </exception>
-    public TaskFolder? Prepare(ContainerSpec container, TemplateContext task)
+    public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string member = "")
     {
         if (!container.NamesFiles)
             return null;
         if (!IsAvailable)
             throw Refused("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
-        var folder = new TaskFolder(FolderOf(task.TaskId), container.Secrets, container.Configs);
+        var folder = new TaskFolder(FolderOf(task.TaskId, member), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.Probed();
         var (secrets, configs) = (Contents("secret", container.Secrets), Contents("config", container.Configs));
@@ -161,34 +165,37 @@ internal sealed class TaskFileStore(string root)
     /// run without its secrets.
     /// </summary>
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were made</exception>
-    public void Require(TaskId task, ContainerSpec container)
+    public void Require(TaskId task, ContainerSpec container, string member = "")
     {
         if (!(container.Secrets.All(PodFeatures.IsVariable) && container.Configs.All(PodFeatures.IsVariable))
-            && !Directory.Exists(FolderOf(task)))
+            && !Directory.Exists(FolderOf(task, member)))
             throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
     /// <summary>The task has ended.</summary>
     public void Remove(TaskId task)
     {
-        if (IsAvailable && FoldersOf(task).Any(Directory.Exists))
-            Remove(FoldersOf(task));
+        if (IsAvailable)
+            Remove(owner => owner == task);
     }
 
     /// <summary>Removes what is left of others: a daemon that was killed had no time to.</summary>
     public void KeepOnly(IEnumerable<TaskId> tasks)
     {
-        if (IsAvailable && Directory.Exists(root))
-            Remove(Directory.EnumerateDirectories(root).Except(tasks.SelectMany(FoldersOf)).ToList());
+        var kept = tasks.ToHashSet();
+        if (IsAvailable)
+            Remove(owner => !kept.Contains(owner));
     }
 
-    private void Remove(IEnumerable<string> folders)
+    private void Remove(Func<TaskId, bool> hasEnded)
     {
         lock (_gate)
         {
-            foreach (var folder in folders)
+            if (!Directory.Exists(root))
+                return;
+            foreach (var folder in Directory.GetDirectories(root).Where(folder => hasEnded(OwnerOf(folder))))
                 TaskFolder.Delete(folder);
-            if (Directory.Exists(root) && !Directory.EnumerateFileSystemEntries(root).Any())
+            if (!Directory.EnumerateFileSystemEntries(root).Any())
                 Directory.Delete(root);
         }
     }
@@ -223,11 +230,12 @@ internal sealed class TaskFileStore(string root)
         TaskFolder.Give(root, 0, 0, Passage);
     }
 
-    private string FolderOf(TaskId task) => Path.Combine(root, task.Value);
+    private string FolderOf(TaskId task, string member = "") =>
+        Path.Combine(root, member.Length == 0 ? task.Value : $"{task}{MemberSeparator}{member}");
 
     private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
 
-    private string[] FoldersOf(TaskId task) => [FolderOf(task), AccountFolderOf(task)];
+    private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', MemberSeparator)[0]);
 
     private ImmutableArray<SentFile> Contents(string kind, ImmutableArray<FileReference> named) =>
     [

@@ -6,18 +6,18 @@ namespace Orchestrator.Model;
 public static class ContainerUser
 {
     /// <summary>Empty if the image decides.</summary>
-    public static string UserOf(string user) => user.Split(':')[0];
+    public static string UserOf(string user) => HasOnlyGroup(user) ? "" : user.Split(':')[0];
 
-    /// <summary><c>:GROUP</c>, for which an engine would choose root instead of the image's user.</summary>
-    public static bool HasOnlyGroup(string user) => user is [':', _, ..];
+    /// <summary><c>-:GROUP</c>, which keeps the image's user. In Docker's <c>:GROUP</c> the user is root.</summary>
+    public static bool HasOnlyGroup(string user) => user is ['-', ':', _, ..];
 
     public static bool IsRoot(string user) => UserOf(user) is "root" || IdOf(user) == 0;
 
     /// <summary>Takes from the image what the spec leaves open.</summary>
     public static string Complete(string user, string ofImage) =>
-        UserOf(user).Length > 0 ? user
-        : !HasOnlyGroup(user) ? ofImage
-        : (UserOf(ofImage) is { Length: > 0 } name ? name : "0") + user;
+        HasOnlyGroup(user) ? (UserOf(ofImage) is { Length: > 0 } name ? name : "0") + user[1..]
+        : user.Length > 0 ? user
+        : ofImage;
 
     /// <param name="user">the result of <see cref="Complete"/></param>
     /// <returns>why the user may be root, or null</returns>

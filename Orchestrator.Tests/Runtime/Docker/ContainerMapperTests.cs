@@ -171,6 +171,7 @@ public sealed class ContainerMapperTests
     public void A_missing_source_of_a_bind_is_made_only_where_the_engine_can(string api, bool can)
     {
         var mount = new Mount { Source = "/srv/new", Target = "/data", Bind = new BindOptions { CreateMountpoint = true } };
+        Assert.That(EngineMountMapper.AsBind(mount, Version.Parse(api)), Is.EqualTo(api == "1.41" ? "/srv/new:/data:rw" : null));
         if (can)
             Assert.That(EngineMountMapper.Map(mount, Version.Parse(api)).BindOptions!.CreateMountpoint, Is.True);
         else

@@ -7,16 +7,17 @@ namespace Orchestrator.Tests.Runtime.Docker;
 
 internal sealed class ImageUserTests
 {
-    [TestCase(":50", "", false, "0:50")]
-    [TestCase(":50", "app:staff", false, "app:50")]
-    [TestCase(":50", "1000", true, "1000:50")]
+    [TestCase(":50", "app", false, ":50")]
+    [TestCase("-:50", "", false, "0:50")]
+    [TestCase("-:50", "app:staff", false, "app:50")]
+    [TestCase("-:50", "1000", true, "1000:50")]
     [TestCase("", "1000:0", true, "1000:0")]
     [TestCase("1000", "root", true, "1000")]
     public void The_image_supplies_a_missing_user(string user, string ofImage, bool isNonRoot, string expected) =>
         Assert.That(Resolve(user, ofImage, isNonRoot), Is.EqualTo(expected));
 
     [TestCase("", "", "would run as root")]
-    [TestCase(":50", "", "would run as root")]
+    [TestCase("-:50", "", "would run as root")]
     [TestCase("", "00:50", "would run as root")]
     [TestCase("", "app", "user app is not numeric")]
     [TestCase("4294967296", "1000", "is not numeric")]

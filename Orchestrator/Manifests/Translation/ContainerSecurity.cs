@@ -12,7 +12,7 @@ internal static class ContainerSecurity
     {
         var (user, group) = (Inherited("runAsUser").Number, Inherited("runAsGroup").Number);
         if ((user ?? group) is not null)
-            spec.User = group is null ? $"{user}" : $"{user}:{group}";
+            spec.User = group is null ? $"{user}" : user is null ? $"-:{group}" : $"{user}:{group}";
         options.Switch(ContainerOptions.RunAsNonRoot, Inherited("runAsNonRoot"));
         if (user == 0 && Inherited("runAsNonRoot").IsOn)
             Inherited("runAsUser").Error("0 contradicts runAsNonRoot");

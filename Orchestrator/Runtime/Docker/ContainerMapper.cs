@@ -131,7 +131,11 @@ internal static class ContainerMapper
             CapDrop = OrNull(spec.CapabilityDrop),
             GroupAdd = OrNull(spec.Groups),
             NetworkMode = task.NodeNetwork,
-            Binds = OrNull([.. Resolver(task), .. TaskFileMounts.Binds(task.Files)]),
+            Binds = OrNull(
+            [
+                .. Resolver(task), .. TaskFileMounts.Binds(task.Files),
+                .. spec.Mounts.Select(mount => EngineMountMapper.AsBind(mount, api)).OfType<string>(),
+            ]),
             DNS = OrNull(dns?.Nameservers ?? []),
             DNSSearch = OrNull(dns?.Search ?? []),
             DNSOptions = OrNull(dns?.Options ?? []),
@@ -140,7 +144,9 @@ internal static class ContainerMapper
             Ulimits = [.. spec.Ulimits.Select(Map)],
             Mounts =
             [
-                .. spec.Mounts.Select(mount => EngineMountMapper.Map(mount, api)), .. TaskFileMounts.Mounts(task.Files),
+                .. spec.Mounts.Where(mount => EngineMountMapper.AsBind(mount, api) is null)
+                    .Select(mount => EngineMountMapper.Map(mount, api)),
+                .. TaskFileMounts.Mounts(task.Files),
             ],
             Devices = [.. task.Devices.Select(Map)],
             PortBindings = PortBindings(task.HostPorts),

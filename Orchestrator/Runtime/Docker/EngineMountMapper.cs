@@ -29,6 +29,15 @@ internal static class EngineMountMapper
         };
     }
 
+    /// <summary>Older engines create a missing source only for a mount in the syntax of <c>-v</c>.</summary>
+    /// <returns>null if the mount does not need that syntax, or cannot be written in it</returns>
+    public static string? AsBind(Mount mount, Version api) => api < CreateMountpointApi
+        && mount.Bind is { CreateMountpoint: true, NonRecursive: false, ReadOnlyForceRecursive: false } bind
+        && !(mount.Source + mount.Target).Contains(':')
+            ? $"{mount.Source}:{mount.Target}:{(mount.ReadOnly ? "ro" : "rw")}"
+                + (bind.Propagation.Length > 0 ? $",{bind.Propagation}" : "")
+            : null;
+
     private static Engine.BindOptions Map(BindOptions bind) => new()
     {
         Propagation = bind.Propagation,

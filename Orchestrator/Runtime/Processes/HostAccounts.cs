@@ -21,7 +21,7 @@ internal sealed class HostAccounts(string directory = "/etc")
     internal HostAccount Find(string user, IEnumerable<string> groups)
     {
         var parts = user.Split(':', 2);
-        if (parts[0].Length == 0)
+        if (parts[0] is "" or "-")
             parts[0] = $"{Native.EffectiveUser()}";
         var entry = Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Matches(fields, parts[0]));
         var id = entry is not null ? Number(entry[2]) : Number(parts[0]);

@@ -51,6 +51,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
         Invariant.Require(task.ClusterId == _options.ClusterId, "tasks come from this node's cluster");
+        var given = task;
+        task = PodProcesses.AsTask(task);
         var id = task.TaskId.Value;
         await _mounts.GiveExistingToGroupAsync(task, ct);
 
@@ -61,10 +63,10 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             if (_states.Plan(id) is not null)
                 return id;
             Warn(task.Limits);
-            var ports = HostPorts.Assign(task.HostPorts, PortsInUse());
+            var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
             var space = _spaces.Plan(task) with { Mounts = _mounts.Plan(task) };
             var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
-            var plan = planner.Plan(task, space, ports);
+            var plan = PodProcesses.WithOwner(planner.Plan(task, space, ports), given);
             var account = planner.Account(task.Container);
             task.Files?.GiveTo(account?.User ?? Native.EffectiveUser(), account?.Group ?? 0);
             task.Files?.AllowExecution();
@@ -110,6 +112,19 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         if (seen is { State: ContainerState.Exited, StartedAt: null, Error.Length: > 0 })
             throw new RuntimeException(RuntimeFailure.Rejected, seen.Error);
         _health.Complete(plan, seen);
+    }
+
+    public async Task RestartAsync(string containerId, CancellationToken ct)
+    {
+        using (await _gates.EnterAsync(containerId, ct))
+            if (_states.Require(containerId) is var plan && _states.Observe(plan).State == ContainerState.Exited)
+            {
+                await _health.RemoveAsync(containerId);
+                await _ending.WaitForShimAsync(plan, ct);
+                TaskEnding.KillLeftovers(plan);
+                new PodProcesses(_states).Reset(containerId);
+            }
+        await StartAsync(containerId, ct);
     }
 
     public async Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct)
