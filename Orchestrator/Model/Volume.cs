@@ -47,6 +47,11 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
     [Key(12)] public string Warning { get; init; } = "";
 
+    [Key(13)] public VolumeHold? Hold { get; init; }
+
+    /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
+    [Key(14)] public bool IsIncomplete { get; init; }
+
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
 
     /// <summary>A name is bound to one node at most. Encoded, because volume names are case-sensitive.</summary>

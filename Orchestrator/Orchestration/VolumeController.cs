@@ -4,12 +4,15 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
 
-/// <summary>Reconciles the volumes of a node with the inventory that the node reports. The keys are node ids.</summary>
+/// <summary>
+/// Reconciles the volumes of a node with the inventory that the node reports, and releases abandoned holds. The keys
+/// are node ids.
+/// </summary>
 public sealed class VolumeController : IController
 {
     public string Name => "volumes";
 
-    public TableSet Watches { get; } = new(Table.Nodes, Table.Volumes);
+    public TableSet Watches { get; } = new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -24,6 +27,9 @@ public sealed class VolumeController : IController
             Table.Volumes => state.Volumes.GetValueOrDefault(key.Key)?.NodeId.Value,
             _ => null,
         }).OfType<string>();
+        if (keys.Any(key => key.Table is Table.VolumeMoves or Table.BackupRuns))
+            changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeHolds.IsAbandoned(state, volume))
+                .Select(volume => volume.NodeId.Value));
         // Any node may turn out to have the disk of a lost one.
         return keys.Any(key => key.Table == Table.Nodes)
             ? changed.Concat(state.VolumesByNode.Keys.Where(id => state.Node(new(id)) is not { IsDown: false }))
@@ -36,7 +42,9 @@ public sealed class VolumeController : IController
         var node = state.Node(new NodeId(key));
         foreach (var volume in state.VolumesOn(new NodeId(key)))
         {
-            if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
+            if (VolumeHolds.IsAbandoned(state, volume))
+                VolumeHolds.Release(draft, volume);
+            else if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
             {
                 draft.Delete(volume);
                 draft.Put(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });

@@ -143,6 +143,12 @@ internal sealed class SchedulingRun(
         var wakes = WakeEvents.None;
         for (var next = these.From; next < these.To; next++)
         {
+            if (Volumes.HoldOf(tasks[next]) is { } held)
+            {
+                wakes |= WakeEvents.Volumes;
+                _refused.Add(next, held.Refusal(group, _table).Text);
+                continue;
+            }
             var node = _table.Find(tasks[next].OnlyNode!.Value.Value);
             if (node is not null && NodeFilters.All.FirstRefusal(group, node) is null)
             {

@@ -20,6 +20,7 @@ public sealed record VolumeCopyDto
     public const string Missing = "missing";
     public const string Stale = "stale";
     public const string Removing = "removing";
+    public const string Incomplete = "incomplete";
 
     [JsonPropertyName("ID")]
     public string Id { get; set; } = "";
@@ -47,6 +48,9 @@ public sealed record VolumeCopyDto
 
     /// <summary>Those of <see cref="UsedBy"/> that start elsewhere, without the data, if the node is lost.</summary>
     public IReadOnlyList<string> FailsOver { get; set; } = [];
+
+    /// <summary>The move, backup or restore in progress, such as <c>being moved to node host2</c>.</summary>
+    public string? Operation { get; set; }
 
     public DateTimeOffset CreatedAt { get; set; }
 

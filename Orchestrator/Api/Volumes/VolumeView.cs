@@ -62,6 +62,7 @@ internal sealed class VolumeView(StateSnapshot state)
         },
         EngineName = volume.EngineName,
         State = volume.Removal.Length > 0 ? VolumeCopyDto.Removing
+            : volume.IsIncomplete ? VolumeCopyDto.Incomplete
             : volume.IsStale ? VolumeCopyDto.Stale
             : IsMissing(volume) ? VolumeCopyDto.Missing
             : UsersOf(volume).Any() ? VolumeCopyDto.InUse
@@ -71,6 +72,7 @@ internal sealed class VolumeView(StateSnapshot state)
         UsedBy = NamesOf(UsersOf(volume)),
         FailsOver = NamesOf(UsersOf(volume).Where(
             task => task.OnlyNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
+        Operation = volume.Hold?.Reason,
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
     };

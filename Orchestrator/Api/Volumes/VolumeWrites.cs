@@ -23,6 +23,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
                 $"volume {_shown} has no such copy: see swarmnet volume ls");
+        RequireNoHold(copies);
         RequireNone(copies.SelectMany(_view.UsersOf));
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             if (state.Node(copy.NodeId) is not { } host)
@@ -38,6 +39,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
+        RequireNoHold(_draft.CopiesOf(name));
         // Tasks also wait for copies that were created by hand, which have no row yet.
         if (_draft.CopiesOf(name).Count == 0)
             foreach (var node in state.Nodes.Values.Where(one => one.Description.Volumes?.Find(name)?.IsLocal == true))
@@ -53,6 +55,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <param name="chosen">engine name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
+        RequireNoHold(_draft.CopiesOf(name));
         // An older agent reports no inventory, so the user's word has to do.
         bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
             ? node.Description.RunsImages
@@ -60,6 +63,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
             .Append(_draft.New(name, node, requestId) with { IsStale = true }).Where(copy => Exists(copy.EngineName))
             .Where(copy => chosen.Length == 0 || copy.EngineName == chosen)
+            .Where(copy => !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
             // An active copy that exists but counts as missing has just been restored by hand.
             .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
@@ -106,6 +110,12 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     private IEnumerable<Change> Evictions(Volume[] copies) => copies.SelectMany(_view.UsersOf)
         .Where(task => task.Status.State.HoldsResources())
         .Select(task => Change.Update(task.Evicted(new Eviction { Reason = $"volume {_shown} was reset", At = now })));
+
+    public static void RequireNoHold(IEnumerable<Volume> copies)
+    {
+        if (copies.Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null) is { } text)
+            throw ApiException.Conflict($"{text}: wait until that has finished, or cancel it", ErrorCodes.InUse);
+    }
 
     private void RequireNone(IEnumerable<ServiceTask> users)
     {

@@ -6,7 +6,7 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.Runtime.Docker;
 
-/// <summary>Lists, verifies and removes the named volumes of an engine.</summary>
+/// <summary>Lists, verifies, creates and removes the named volumes of an engine.</summary>
 internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 {
     private const int MaxIdLength = 16;
@@ -70,6 +70,36 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
                 task.Notify(VolumeDrivers.OptionsIgnored(EngineNames.Plain(mount.Source), "on this node"));
     }
 
+    /// <inheritdoc cref="IVolumeRuntime.LocateVolumeAsync"/>
+    public async Task<string?> LocateAsync(VolumeReference volume, CancellationToken ct) =>
+        await InspectAsync(volume.EngineName, ct) is { } found && volume.Matches(Read(found))
+            ? DirectoryOf(found)
+            : null;
+
+    /// <inheritdoc cref="IVolumeRuntime.CreateVolumeAsync"/>
+    public async Task<string> CreateAsync(VolumeReference volume, CancellationToken ct)
+    {
+        var request = new Engine.VolumesCreateParameters
+        {
+            Name = volume.EngineName, Driver = "local",
+            Labels = new Dictionary<string, string> { [LabelNames.VolumeId] = volume.Id },
+        };
+        // The engine responds with the existing volume, unchanged, if it has one of that name.
+        var created = await client.AskAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
+        return volume.Id.Length > 0 && Read(created).Id == volume.Id
+            ? DirectoryOf(created)
+            : throw new RuntimeException(
+                RuntimeFailure.Rejected, $"another Docker volume is already named {volume.EngineName}");
+    }
+
+    /// <inheritdoc cref="IVolumeRuntime.FindVolumeUserAsync"/>
+    public async Task<string?> FindUserAsync(VolumeReference volume, CancellationToken ct)
+    {
+        var query = new Engine.ContainersListParameters { Filters = Filters.Of(("volume", [volume.EngineName])) };
+        var users = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        return users.Select(user => user.Names?.FirstOrDefault()?.TrimStart('/') ?? user.ID).FirstOrDefault();
+    }
+
     /// <inheritdoc cref="IVolumeRuntime.RemoveVolumeAsync"/>
     public async Task RemoveAsync(
         VolumeReference volume, Func<string, CancellationToken, Task> removeContainer, CancellationToken ct)
@@ -113,12 +143,26 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
     }
 
-    private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct)
+    /// <summary>The engine mounts a volume with a device only while a container uses it.</summary>
+    private static string DirectoryOf(Engine.VolumeResponse volume)
+    {
+        if (volume.Driver != "local" || volume.Options?.ContainsKey("device") == true)
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"Docker volume {volume.Name} has a driver or a device of its own, and is not a plain directory");
+        return Directory.Exists(volume.Mountpoint) ? volume.Mountpoint : throw new RuntimeException(
+            RuntimeFailure.Rejected,
+            $"the daemon cannot access {volume.Mountpoint}: it must run as root on the Docker Engine's host");
+    }
+
+    private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct) =>
+        await InspectAsync(name, ct) is { } found ? Read(found) : null;
+
+    private async Task<Engine.VolumeResponse?> InspectAsync(string name, CancellationToken ct)
     {
         try
         {
-            return Read(await client.AskAsync(
-                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct));
+            return await client.AskAsync(
+                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {

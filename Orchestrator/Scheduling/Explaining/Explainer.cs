@@ -86,7 +86,7 @@ public sealed class Explainer
         task ??= _state.TasksOf(revision.ServiceId).Values
             .Where(one => one.Revision == revision.Number && _state.IsUnplaced(one)).MinBy(one => one.Slot)
             ?? new ServiceTask { Id = default, ServiceId = revision.ServiceId, Revision = revision.Number, Slot = 1 };
-        if (!revision.Spec.Mode.IsPerNode)
+        if (!revision.Spec.Mode.IsPerNode || task.OnlyNode is not null)
             group.Data = _run.Volumes.Locate(task);
         return group;
     }

@@ -15,7 +15,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     public VolumeLocation? MissingOn(NodeId id)
     {
         foreach (var volume in Required)
-            if (!volume.IsOn(id) || volume.IsAmbiguous)
+            if (!volume.IsOn(id) || volume.AllowsNoNode)
                 return volume;
         return null;
     }
@@ -23,8 +23,8 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     /// <summary>Why no node with the required volumes takes the task, and what to do.</summary>
     public RefusalReason Refusal(SpecialNodes group, CandidateTable table)
     {
-        var volume = Required.FirstOrDefault(one => one.IsAmbiguous) ?? Required[0];
-        if (volume.IsAmbiguous)
+        var volume = Required.FirstOrDefault(one => one.AllowsNoNode) ?? Required[0];
+        if (volume.AllowsNoNode)
             return new($"{volume.Detail}", WakeEvents.All);
         var orReset = $"; or start with an empty volume: swarmnet volume reset {volume.Arguments}";
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
@@ -61,10 +61,15 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// <summary>The cluster never used these copies, and cannot tell which one has the data.</summary>
     public bool IsAmbiguous { get; init; }
 
+    /// <summary>The text of the <see cref="VolumeHold"/> that the task waits for.</summary>
+    public string? Hold { get; init; }
+
+    public bool AllowsNoNode => IsAmbiguous || Hold is not null;
+
     public string Arguments => EngineNames.Arguments(Name);
 
-    public RefusalDetail Detail => new(ToString(), IsAmbiguous
-        ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Arguments}"
+    public RefusalDetail Detail => new(Hold ?? ToString(), Hold is not null ? "the task starts afterwards"
+        : IsAmbiguous ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Arguments}"
         : $"keep the data by making that node available; or start empty: swarmnet volume reset {Arguments}");
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);

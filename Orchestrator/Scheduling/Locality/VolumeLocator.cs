@@ -37,6 +37,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
+        if (HoldOf(task) is { } held)
+            return held;
         if (task.OnlyNode is not null || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
         var policy = VolumeFailover.Of(state, task.ServiceId);
@@ -64,6 +66,20 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
         bool IsLost(NodeId id) => VolumeFailover.IsLost(state.Node(id)) || !PlacementFit.Allows(state.Node(id)!, spec);
+    }
+
+    /// <summary>A location that allows no node; null unless the task could be placed on a copy under a hold.</summary>
+    public DataLocation? HoldOf(ServiceTask task)
+    {
+        foreach (var mount in VolumeMounts.Of(state, task))
+            foreach (var copy in _draft.CopiesOf(mount.Name))
+                if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
+                    return new([new(copy.Name, []) { Hold = VolumeHolds.TextOf(copy) }], []);
+        return null;
+
+        bool MayUse(Volume copy) => task.OnlyNode is { } only ? only == copy.NodeId
+            : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id
+                || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
     }
 
     /// <summary>The newest task of the same slot that has run.</summary>
@@ -127,7 +143,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
     private Volume FailoverCopy(ServiceTask task, string name, Node node) =>
-        _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id && copy.Removal.Length == 0)
+        _draft.CopiesOf(name)
+            .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Hold: null })
             .MaxBy(copy => copy.Meta.CreatedAt) is { } stale
             ? stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [] }
             : NewCopy(task, name, node);

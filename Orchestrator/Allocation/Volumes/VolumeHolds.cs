@@ -1,0 +1,64 @@
+using Orchestrator.Model;
+using Orchestrator.Store;
+
+namespace Orchestrator.Allocation.Volumes;
+
+/// <summary>
+/// Places, tests and releases <see cref="VolumeHold"/> marks. Every placement updates the copy's row, so a placement
+/// and a hold cannot both be accepted. Pure.
+/// </summary>
+internal static class VolumeHolds
+{
+    /// <returns>why no other operation may use the copy; null if it is not held</returns>
+    public static string? TextOf(Volume copy) =>
+        copy.Hold is { } hold ? $"volume {copy.PlainName} is {hold.Reason}" : null;
+
+    /// <summary>Tasks that may have the copy open, including those that share the volumes of such a task.</summary>
+    public static IEnumerable<ServiceTask> UsersOf(StateSnapshot state, Volume copy) => copy.IsActive
+        ? state.TasksOn(copy.NodeId).Values.Where(task => !task.Status.State.IsTerminal() && Uses(state, task, copy))
+        : [];
+
+    /// <summary>A job's task is never stopped, because it would run again. Wait for it, or refuse.</summary>
+    public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
+        copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
+
+    /// <summary>
+    /// Marks the copies in the draft. With <see cref="VolumeHold.StopsTasks"/>, their users are evicted, which does not
+    /// count as a failure; the replacements wait unplaced. Check <see cref="TextOf"/> and <see cref="JobUsing"/> first.
+    /// </summary>
+    /// <returns>the evictions, for the same transaction as the draft's changes</returns>
+    public static ImmutableArray<Change> Place(
+        StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold, DateTimeOffset now)
+    {
+        var evictions = new SortedDictionary<string, Change>(StringComparer.Ordinal);
+        foreach (var copy in copies)
+        {
+            var eviction = new Eviction { Reason = TextOf(draft.Put(copy with { Hold = hold }))!, At = now };
+            foreach (var task in hold.StopsTasks ? UsersOf(state, copy) : [])
+                if (task is { Run: 0, Desired: <= TaskState.Complete })
+                    evictions.TryAdd(task.Key, Change.Update(task.Evicted(eviction)));
+        }
+        return [.. evictions.Values];
+    }
+
+    /// <summary>The copy's node is ready, and has reported the end of every task that used the copy.</summary>
+    public static bool AreUsersStopped(StateSnapshot state, Volume copy) => copy.Hold is { StopsTasks: true }
+        && state.Node(copy.NodeId) is { IsReady: true } && !UsersOf(state, copy).Any();
+
+    /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>
+    public static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    {
+        Hold = null,
+        Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
+    });
+
+    /// <summary>The operation that holds the copy is gone or over.</summary>
+    public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
+        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation) is null or IVolumeOperation { IsOver: true };
+
+    private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
+        VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
+        || (task.Grant?.Shared ?? []).Any(shared =>
+            Dependencies.Of(state.SpecOf(task)).Any(source => source.Volumes && source.Service == shared.Service)
+            && state.Task(shared.TaskId) is { } owner && Uses(state, owner, copy));
+}
