@@ -41,29 +41,48 @@ public sealed class JobSchedule
     /// <param name="problem">says what is wrong, and what to write instead; empty for a job without a schedule</param>
     public static bool TryParse(ServiceSpec spec, [NotNullWhen(true)] out JobSchedule? schedule, out string problem)
     {
-        (schedule, problem) = (null, "");
         var (cron, zoneName) = (ServiceOptions.Schedule.Of(spec), ServiceOptions.ScheduleTimeZone.Of(spec));
+        if (TryParse(cron, zoneName, spec.MatchesEitherDay, out schedule, out problem))
+            return true;
+        if (problem.Length > 0)
+            problem = $"label {(ZoneOf(zoneName) is null ? ServiceOptions.ScheduleTimeZone.Label
+                : ServiceOptions.Schedule.Label)}: {problem}";
+        return false;
+    }
+
+    /// <summary>With the meaning of crontab.</summary>
+    /// <param name="zoneName">empty for UTC</param>
+    /// <param name="problem">empty for an empty expression</param>
+    public static bool TryParse(
+        string cron, string zoneName, [NotNullWhen(true)] out JobSchedule? schedule, out string problem) =>
+        TryParse(cron, zoneName, matchesEitherDay: true, out schedule, out problem);
+
+    private static TimeZoneInfo? ZoneOf(string name) => name.Length == 0 ? TimeZoneInfo.Utc
+        : TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone
+        : null;
+
+    private static bool TryParse(
+        string cron, string zoneName, bool matchesEitherDay, [NotNullWhen(true)] out JobSchedule? schedule,
+        out string problem)
+    {
+        (schedule, problem) = (null, "");
         if (cron.Length == 0)
             return false;
-        if (zoneName.Length > 0 && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out _))
+        if (ZoneOf(zoneName) is not { } zone)
         {
-            problem = $"label {ServiceOptions.ScheduleTimeZone.Label}: time zone '{zoneName}' is unknown to this "
-                + "manager; expected a name such as Europe/Berlin";
+            problem = $"time zone '{zoneName}' is unknown to this manager; expected a name such as Europe/Berlin";
             return false;
         }
-        var zone = zoneName.Length == 0
-            ? TimeZoneInfo.Utc
-            : TimeZoneInfo.FindSystemTimeZoneById(zoneName);
-        var fields = Fields(spec);
+        var fields = Fields(cron);
         var format = fields.Length == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard;
         if (!CronExpression.TryParse(cron, format, out var expression))
         {
-            problem = $"label {ServiceOptions.Schedule.Label}: '{cron}' is not a valid schedule; expected minute, "
-                + "hour, day, month and weekday, as in '*/5 * * * *' or '30 2 * * MON', or a macro such as @daily";
+            problem = $"'{cron}' is not a valid schedule; expected minute, hour, day, month and weekday, as in "
+                + "'*/5 * * * *' or '30 2 * * MON', or a macro such as @daily";
             return false;
         }
         // Cronos requires both day fields to match, so each gets an expression of its own.
-        var isSplit = spec.MatchesEitherDay && RestrictsBothDays(fields);
+        var isSplit = matchesEitherDay && RestrictsBothDays(fields);
         schedule = new JobSchedule(isSplit ? [Without(DayField), Without(WeekdayField)] : [expression], zone);
         return true;
 
@@ -75,8 +94,9 @@ public sealed class JobSchedule
         }
     }
 
-    private static string[] Fields(ServiceSpec spec) =>
-        ServiceOptions.Schedule.Of(spec).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+    private static string[] Fields(ServiceSpec spec) => Fields(ServiceOptions.Schedule.Of(spec));
+
+    private static string[] Fields(string cron) => cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>As in cron, a field that starts with a star is unrestricted, even <c>*/2</c>.</summary>
     private static bool RestrictsBothDays(string[] fields) => fields.Length >= FieldsWithSeconds - 1

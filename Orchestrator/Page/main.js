@@ -18,6 +18,7 @@ import { configsView, networksView, secretsView } from './things.js';
 import { trafficView } from './traffic.js';
 import { usersView } from './users.js';
 import { draw, h, painter, redraw } from './view.js';
+import { volumesView } from './volumes.js';
 import { capital, fullMoment, number } from './words.js';
 
 /** Ages go on when nothing else happens. */
@@ -35,6 +36,7 @@ const Views = {
     nodes: nodesView,
     deploy: deployView,
     networks: networksView,
+    volumes: volumesView,
     secrets: secretsView,
     configs: configsView,
     events: eventsView,
@@ -49,6 +51,7 @@ const Menu = [
     ['nodes', 'Nodes'],
     ['deploy', 'Deploy'],
     ['networks', 'Networks'],
+    ['volumes', 'Volumes'],
     ['secrets', 'Secrets'],
     ['configs', 'Configs'],
     ['events', 'Events'],
@@ -61,6 +64,7 @@ const Permissions = {
     __proto__: null,
     traffic: 'read usage',
     networks: 'read network',
+    volumes: 'read volume',
     secrets: 'read secret',
     configs: 'read config',
     events: 'read event',

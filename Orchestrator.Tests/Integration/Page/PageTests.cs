@@ -65,6 +65,26 @@ internal sealed class PageTests
     }
 
     [Test]
+    public async Task The_volumes_view_shows_the_users_of_a_volume_and_why_its_backup_failed()
+    {
+        if (!Environment.IsPrivilegedProcess)
+            Assert.Ignore("needs root");
+        var file = Path.Combine(_daemon.Scratch, "password");
+        await File.WriteAllTextAsync(file, "password");
+        (await _daemon.SwarmnetAsync("secret", "create", "restic", file)).Succeeded();
+        var service = ServiceSpecs.Service("db", 1, "sleep", "6000");
+        service["TaskTemplate"]!["ContainerSpec"]!["Mounts"] = JsonNode.Parse("""[{"Type":"volume","Source":"data","Target":"/mnt"}]""");
+        await _daemon.Api.CreateAsync(service);
+        await _daemon.Api.WaitRunningAsync("db", 1);
+        (await _daemon.SwarmnetAsync(
+            "volume", "backup", "--repository", file, "--password-secret", "restic", "--schedule", "@yearly", "data")).Succeeded();
+        Assert.That((await _daemon.SwarmnetAsync("volume", "backup", "data")).ExitCode, Is.EqualTo(1), "the repository is a file");
+
+        var row = (await OpenAsync("volumes")).GetByRole(AriaRole.Row).Filter(new() { HasText = "db.1" });
+        await Expect(row).ToContainTextAsync(new Regex("data.*host1.*in use.*never 1 failure.*Node host1: restic.*in \\d+ "));
+    }
+
+    [Test]
     public async Task A_compose_file_is_looked_at_and_then_deployed()
     {
         var page = await OpenAsync("deploy");

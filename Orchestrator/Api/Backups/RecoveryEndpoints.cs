@@ -1,4 +1,3 @@
-using System.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -8,10 +7,9 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Domains;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Api.Volumes;
-using Orchestrator.Security;
 using Orchestrator.Security.Access;
-using Orchestrator.Serialization;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Backups;
@@ -39,11 +37,12 @@ internal sealed class RecoveryEndpoints(ApiContext context)
                 .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))
             : [];
-        var ofDomains = context.Manager is { Store.Current: var current } manager
-            ? await DomainDiagnosis.RunAsync(manager, current, current.Services.Values, http.RequestAborted)
+        var ofNodes = context.Manager is { Store.Current: var current } manager
+            ? (await BackupDiagnosis.RunAsync(manager, current, http.RequestAborted)).Concat(
+                await DomainDiagnosis.RunAsync(manager, current, current.Services.Values, http.RequestAborted))
             : [];
         IReadOnlyList<FindingDto> findings =
-            [.. Diagnosis.Of(facts).Concat(ofCluster).Concat(ofDomains).Select(FindingMapper.Write)];
+            [.. Diagnosis.Of(facts).Concat(ofCluster).Concat(ofNodes).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
     }
 
@@ -55,15 +54,9 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.BackupRequestDto);
         var passphrase = Passphrases.ForNew(request.Passphrase);
-        var content = new ArrayBufferWriter<byte>();
-        RecordSerializer.Serialize(content, BackupImage.Of(manager.Store.Current, manager.Time.GetUtcNow()));
-        if (content.WrittenCount > RestoreCommand.MostBytes)
-            throw new ApiException(StatusCodes.Status500InternalServerError, "the cluster state is larger than "
-                + $"{RestoreCommand.MostBytes >> 20} MiB, the size limit for backups: copy a manager's data directory "
-                + "instead, while its daemon is stopped");
-        using var key = BackupKey.Create(passphrase, manager.Ids.Fill);
+        var image = BackupImage.Of(manager.Store.Current, manager.Time.GetUtcNow());
         http.Response.ContentType = "application/octet-stream";
-        await BackupFile.WriteAsync(http.Response.Body, content.WrittenMemory, key, http.RequestAborted);
+        await StateBackup.WriteAsync(http.Response.Body, image, passphrase, manager.Ids, http.RequestAborted);
     }
 
     /// <summary>Of this manager alone: each has a key of its own.</summary>

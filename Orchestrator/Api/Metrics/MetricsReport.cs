@@ -23,6 +23,7 @@ internal sealed class MetricsReport : IDisposable
         NodeGauges.AddTo(_gauges, context);
         StateGauges.AddTo(_gauges, context);
         CertificateGauges.AddTo(_gauges, context);
+        BackupGauges.AddTo(_gauges, context);
         _tasks = new TaskGauges(_gauges, context);
         _traffic = new TrafficGauges(_gauges, context);
         _listener = Listen(

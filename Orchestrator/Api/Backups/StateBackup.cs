@@ -1,0 +1,26 @@
+using System.Buffers;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Primitives;
+using Orchestrator.Security;
+using Orchestrator.Serialization;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Backups;
+
+/// <summary>Writes the encrypted file that <c>swarmnet restore</c> reads.</summary>
+internal static class StateBackup
+{
+    /// <exception cref="ApiException">the state is too large; nothing was written</exception>
+    public static async Task WriteAsync(
+        Stream target, BackupImage image, string passphrase, IdSource ids, CancellationToken ct)
+    {
+        var content = new ArrayBufferWriter<byte>();
+        RecordSerializer.Serialize(content, image);
+        if (content.WrittenCount > RestoreCommand.MostBytes)
+            throw new ApiException(StatusCodes.Status500InternalServerError, "the cluster state is larger than "
+                + $"{RestoreCommand.MostBytes >> 20} MiB, the size limit for backups: copy a manager's data directory "
+                + "instead, while its daemon is stopped");
+        using var key = BackupKey.Create(passphrase, ids.Fill);
+        await BackupFile.WriteAsync(target, content.WrittenMemory, key, ct);
+    }
+}

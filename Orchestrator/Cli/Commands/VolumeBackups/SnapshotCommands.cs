@@ -1,0 +1,94 @@
+using System.Globalization;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Volumes;
+using Orchestrator.Cli.Rendering;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Cli.Commands.VolumeBackups;
+
+/// <summary><c>volume snapshots</c> and <c>volume restore</c>.</summary>
+internal static class SnapshotCommands
+{
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(5);
+    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size"];
+
+    public static CliCommand BuildList() => new(
+        "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
+    {
+        Examples =
+        [
+            "swarmnet volume snapshots shop_data",
+            "swarmnet volume snapshots --repository /mnt/backups --password-secret restic shop_data",
+        ],
+        Usage = "[VOLUME]",
+        MaxArguments = 1,
+        Completes = VolumeClient.Kind,
+        Flags =
+        [
+            .. RepositoryFlags.Create(),
+            Flag.Switch("--cluster", "List the snapshots of the cluster's own state"),
+            Flag.Text("--node", "Run restic on this node (default: the volume's node, or the manager)", "node"),
+            Flag.Format(), Flag.Quiet(),
+        ],
+    };
+
+    public static CliCommand BuildRestore() => new(
+        "volume restore", "Restore a snapshot into a new copy of a volume, and switch to it. The old copy is kept.",
+        RestoreAsync)
+    {
+        Examples =
+        [
+            "swarmnet volume restore shop_data",
+            "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
+            "swarmnet volume restore --command 'psql -U postgres' shop_data",
+        ],
+        Usage = "VOLUME",
+        MinArguments = 1,
+        MaxArguments = 1,
+        Completes = VolumeClient.Kind,
+        Flags =
+        [
+            .. RepositoryFlags.Create(),
+            Flag.Text("--snapshot", "Snapshot to restore (default: the newest)", "id"),
+            Flag.Text("--node", "Node for the restored copy (default: the volume's node)", "node"),
+            Flag.Text("--from", "Restore a snapshot of this other volume", "volume"),
+            Flag.Text("--command", "Command in the running task that reads a dump from standard input", "command"),
+            Flag.Switch("--detach", "Start the restore without waiting for it", "-d"),
+        ],
+    };
+
+    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    {
+        var volume = RepositoryFlags.VolumeOrCluster(run);
+        var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(run), Node = run.Text("--node") };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = ListTimeout };
+        var snapshots = await api.ListSnapshotsAsync(volume, query, ct);
+        Column<VolumeSnapshotDto>[] columns =
+        [
+            new("ID", "ID", one => BackupReport.Short(one.Id)),
+            new("Time", "TIME (UTC)",
+                one => one.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
+            new("Age", "AGE", one => Ages.Ago(one.Time, run.Now)),
+            new("Kind", "KIND", one => one.Kind),
+            new("Size", "SIZE", one => one.Bytes > 0 ? Amounts.OfBytes(one.Bytes) : ""),
+        ];
+        if (run.IsOn("--quiet"))
+            foreach (var snapshot in snapshots)
+                run.Out.WriteLine(BackupReport.Short(snapshot.Id));
+        else
+            new ListView<VolumeSnapshotDto>(columns, Shown).Write(run.Out, snapshots, run.Text("--format"));
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> RestoreAsync(Invocation run, CancellationToken ct)
+    {
+        var volume = run.Arguments[0] is { Length: > 0 } name ? name : throw CliException.Usage("the name is empty");
+        var request = new VolumeRestoreDto
+        {
+            Repository = RepositoryFlags.Read(run), Node = run.Text("--node"), Snapshot = run.Text("--snapshot"),
+            From = run.Text("--from"), Command = RepositoryFlags.Command(run),
+        };
+        return await RunProgress.FollowAsync(run, volume, await run.Api.RestoreVolumeAsync(volume, request, ct), ct);
+    }
+}

@@ -1,0 +1,110 @@
+/** The named local volumes, with their nodes, users, operations in progress and backups. */
+import { Answer } from './answer.js';
+import { commandLine } from './commands.js';
+import { Growth, badge, filterField, table } from './controls.js';
+import { textFilter } from './filter.js';
+import { link, remembered } from './route.js';
+import { now, read } from './server.js';
+import { h } from './view.js';
+import { ago, byName, capital, count, fullMoment, lasting } from './words.js';
+
+/**
+ * @typedef {{LastBackup?: string, NextBackup?: string, Overdue?: boolean, Failures?: number, Error?: string,
+ *     Warning?: string}} Backup
+ * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State', string>
+ *     & {UsedBy?: string[], Operation?: string, Warning?: string}} Copy
+ * @typedef {{Name: string, Copies: Copy[], Backup?: Backup}} Volume
+ * @typedef {{name: string, copy: Copy, backup?: Backup, isCurrent: boolean}} Row
+ */
+
+/** Milliseconds. The watch stream does not report volumes. */
+const Interval = 5_000;
+
+/** @type {Record<string, string>} the badge's class for each state of a copy */
+const Kinds = { 'in use': 'good', missing: 'bad', incomplete: 'busy', removing: 'busy' };
+
+/** @type {{title: string, isLong?: boolean, cell: (row: Row) => unknown}[]} */
+const Columns = [
+    { title: 'Name', cell: row => h('span', { class: 'name' }, row.name) },
+    {
+        title: 'Node',
+        cell: ({ copy }) => [
+            copy.NodeState === 'removed' ? copy.Node : link(['nodes', copy.NodeID], null, copy.Node),
+            copy.NodeState !== 'ready' && [' ', badge(copy.NodeState, 'bad')],
+        ],
+    },
+    {
+        title: 'State',
+        isLong: true,
+        cell: ({ copy }) => [
+            badge(copy.State, Kinds[copy.State]),
+            copy.Operation && [' ', badge(copy.Operation, 'busy')],
+            note(copy.Warning),
+        ],
+    },
+    {
+        title: 'Used by',
+        isLong: true,
+        cell: ({ copy }) =>
+            (copy.UsedBy ?? []).map((task, i) => [
+                i > 0 && ', ',
+                link(['services', task.slice(0, task.lastIndexOf('.'))], null, task),
+            ]),
+    },
+    { title: 'Last backup', isLong: true, cell: row => row.isCurrent && lastBackup(row.backup) },
+    { title: 'Next backup', cell: row => row.isCurrent && row.backup && nextBackup(row.backup) },
+];
+
+/** @param {string | undefined} text */
+const note = text => text && h('div', { class: 'soft' }, capital(text));
+
+/** @param {Backup | undefined} backup */
+function lastBackup(backup) {
+    if (!backup) return h('span', { class: 'soft' }, 'no policy');
+    return [
+        backup.LastBackup ? ago(backup.LastBackup) : 'never',
+        backup.Overdue && [' ', badge('overdue', 'bad')],
+        backup.Error && [' ', badge(count(backup.Failures ?? 1, 'failure'), 'bad')],
+        note(backup.Error ?? backup.Warning),
+    ];
+}
+
+/** @param {Backup} backup */
+const nextBackup = ({ NextBackup: next }) =>
+    next ? h('span', { title: fullMoment(next) }, `in ${lasting(Math.max(0, Date.parse(next) - now()))}`) : 'manual';
+
+export function volumesView() {
+    const growth = new Growth();
+    const list = new Answer(() => read('api/swarmnet/v1/volumes'));
+
+    function draw() {
+        /** @type {Volume[] | undefined} */
+        const all = list.get(Math.floor(now() / Interval));
+        const rows = (all ?? [])
+            .filter(volume => textFilter(remembered('filter'))(volume.Name))
+            .sort((a, b) => byName(a.Name, b.Name))
+            .flatMap(({ Name, Copies, Backup }) =>
+                Copies.map((copy, i) => ({ name: Name, copy, backup: Backup, isCurrent: i === 0 })),
+            );
+        return h(
+            'div',
+            null,
+            h('h1', { tabindex: -1 }, 'Volumes'),
+            h('div', { class: 'tools' }, filterField('part of a name')),
+            all
+                ? table(
+                      'Volumes',
+                      Columns,
+                      rows,
+                      (/** @type {Row} */ row) => `${row.copy.NodeID} ${row.copy.ID}`,
+                      growth,
+                      all.length > 0 ? 'No volumes match the filter.' : 'No service has used a named local volume.',
+                  )
+                : h('p', { class: 'empty' }, list.problem || 'Loading…'),
+            all?.some(volume => !volume.Backup)
+                && h('p', { class: 'soft' }, `To set up backups: ${commandLine(['volume', 'backup', '--help'])}`),
+        );
+    }
+
+    return { title: 'Volumes', draw };
+}

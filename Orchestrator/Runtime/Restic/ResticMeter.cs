@@ -1,0 +1,28 @@
+namespace Orchestrator.Runtime.Restic;
+
+/// <summary>The progress of one operation. Written by the operation, and read by the sender of reports.</summary>
+internal sealed class ResticMeter
+{
+    private long _done;
+    private long _total;
+    private long _steps;
+
+    public long BytesDone
+    {
+        get => Volatile.Read(ref _done);
+        set => Volatile.Write(ref _done, value);
+    }
+
+    public long BytesTotal
+    {
+        get => Volatile.Read(ref _total);
+        set => Volatile.Write(ref _total, value);
+    }
+
+    /// <summary>Changes whenever restic has advanced, even without reading much.</summary>
+    public long Steps
+    {
+        get => Volatile.Read(ref _steps);
+        set => Volatile.Write(ref _steps, value);
+    }
+}

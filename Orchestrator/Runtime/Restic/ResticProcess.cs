@@ -1,0 +1,212 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Globalization;
+using Orchestrator.Model;
+using Orchestrator.Primitives;
+using Orchestrator.Runtime.Processes;
+
+namespace Orchestrator.Runtime.Restic;
+
+/// <summary>One call of restic.</summary>
+/// <param name="Read">consumes standard output to its end</param>
+internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationToken, Task> Read)
+{
+    public string Directory { get; init; } = "/";
+
+    /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
+    public Func<Stream, CancellationToken, Task>? Write { get; init; }
+
+    /// <summary>Takes the bytes that the process has written as the progress.</summary>
+    public bool MeasuresWrites { get; init; }
+}
+
+/// <summary>Runs restic on one repository. No process outlives its call, or the daemon.</summary>
+/// <param name="home">for the cache and temporary files</param>
+internal sealed class ResticProcess(
+    ResticProgram program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
+{
+    private const int SigInterrupt = 2;
+    private const int MaxErrorLines = 8;
+
+    /// <summary>A process that only retries requests and refreshes its lock reads less than this.</summary>
+    private const int MinProgressBytes = 256 * 1024;
+
+    /// <summary>For restic to remove its lock after SIGINT.</summary>
+    private static readonly TimeSpan StopGrace = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    public ResticMeter Meter { get; } = new();
+
+    /// <exception cref="ResticException">restic could not be started, or stalled</exception>
+    public async Task<ResticExit> RunAsync(ResticCall call, CancellationToken ct)
+    {
+        Directory.CreateDirectory(home, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        // Deleted at once: restic reads it through this process's descriptor, so a crash leaves nothing behind.
+        await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
+        using var process = await StartAsync(call, roots);
+        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var errors = ReadErrorsAsync(process.StandardError);
+        var (reading, writing) = (call.Read(process.StandardOutput.BaseStream, life.Token), WriteAsync());
+        var isStalled = false;
+        try
+        {
+            isStalled = !await WatchAsync(process, call.MeasuresWrites, [reading, writing], ct);
+            if (!isStalled)
+                await reading;
+        }
+        finally
+        {
+            await StopAsync(process);
+            await life.CancelAsync();
+            await Task.WhenAll(reading, writing, errors).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        var exit = await errors with { Code = process.ExitCode };
+        return !isStalled ? exit : throw new ResticException(
+            $"restic made no progress for {DurationSyntax.Format(stallLimit.Ticks * 100)}: check that this node can "
+            + $"reach {access.Location}{(exit.Errors is [var first, ..] ? $" ({first})" : "")}");
+
+        async Task WriteAsync()
+        {
+            if (call.Write is { } write)
+                await write(process.StandardInput.BaseStream, life.Token);
+            process.StandardInput.Close();
+        }
+    }
+
+    private async Task<FileStream> WriteRootsAsync(CancellationToken ct)
+    {
+        var file = File.Create(Path.Combine(home, Path.GetRandomFileName()), bufferSize: 0);
+        File.Delete(file.Name);
+        await file.WriteAsync(System.Text.Encoding.UTF8.GetBytes(access.CaCertificates), ct);
+        return file;
+    }
+
+    /// <summary>The kernel kills the child when the thread that started it ends, so that thread waits for it.</summary>
+    private Task<Process> StartAsync(ResticCall call, FileStream? roots)
+    {
+        var start = StartInfo(call, roots);
+        var started = new TaskCompletionSource<Process>(TaskCreationOptions.RunContinuationsAsynchronously);
+        new Thread(() =>
+        {
+            try
+            {
+                var process = Process.Start(start)!;
+                var exited = process.WaitForExitAsync(CancellationToken.None);
+                started.SetResult(process);
+                exited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+            }
+            catch (Win32Exception e)
+            {
+                started.SetException(new ResticException($"cannot start restic: {e.Message}"));
+            }
+        }) { IsBackground = true, Name = "restic" }.Start();
+        return started.Task;
+    }
+
+    private ProcessStartInfo StartInfo(ResticCall call, FileStream? roots)
+    {
+        // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
+        var start = new ProcessStartInfo(program.SetPriv,
+        [
+            "--pdeathsig", "KILL", "--", program.Restic, "--cleanup-cache",
+            .. roots is null ? Array.Empty<string>()
+                : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
+            .. call.Arguments,
+        ])
+        {
+            WorkingDirectory = call.Directory,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        // The daemon's own cloud credentials must not be used for a user's repository.
+        foreach (var name in start.Environment.Keys.Where(name => !IsInherited(name)).ToArray())
+            start.Environment.Remove(name);
+        (string Name, string Value)[] variables =
+        [
+            ("HOME", home), ("TMPDIR", home), ("RESTIC_CACHE_DIR", Path.Combine(home, "cache")),
+            ("RESTIC_PROGRESS_FPS", "1"), ("RESTIC_REPOSITORY", access.Location), ("RESTIC_PASSWORD", access.Password),
+            ("AWS_ACCESS_KEY_ID", access.AccessKey), ("AWS_SECRET_ACCESS_KEY", access.SecretKey),
+            ("AWS_DEFAULT_REGION", access.Region),
+        ];
+        foreach (var (name, value) in variables.Where(variable => variable.Value.Length > 0))
+            start.Environment[name] = value;
+        return start;
+    }
+
+    private static bool IsInherited(string name) =>
+        name.ToUpperInvariant() is "HTTP_PROXY" or "HTTPS_PROXY" or "NO_PROXY" or "SSL_CERT_FILE" or "SSL_CERT_DIR";
+
+    /// <returns>false if the process stalled</returns>
+    private async Task<bool> WatchAsync(Process process, bool measuresWrites, List<Task> pipes, CancellationToken ct)
+    {
+        var exited = process.WaitForExitAsync(ct);
+        var (read, steps, advancedAt) = (0L, Meter.Steps, time.GetTimestamp());
+        while (!exited.IsCompleted)
+        {
+            var first = await Task.WhenAny([exited, Task.Delay(PollInterval, time, CancellationToken.None), .. pipes]);
+            // A broken pipe means that restic is exiting, and its own error says why.
+            if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
+                await first;
+            if (measuresWrites)
+                Meter.BytesDone = Math.Clamp(Counter(process.Id, "wchar:"), Meter.BytesDone, Meter.BytesTotal);
+            if (Counter(process.Id, "rchar:") is var now && (now - read >= MinProgressBytes || Meter.Steps != steps))
+                (read, steps, advancedAt) = (now, Meter.Steps, time.GetTimestamp());
+            else if (time.GetElapsedTime(advancedAt) > stallLimit)
+                return false;
+        }
+        await exited;
+        return true;
+    }
+
+    private static long Counter(int pid, string name)
+    {
+        try
+        {
+            return File.ReadLines($"/proc/{pid}/io").FirstOrDefault(
+                line => line.StartsWith(name, StringComparison.Ordinal)) is { } found
+                ? long.Parse(found.AsSpan(name.Length), CultureInfo.InvariantCulture)
+                : 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0; // it has just exited
+        }
+    }
+
+    private async Task StopAsync(Process process)
+    {
+        if (process.HasExited)
+            return;
+        _ = Native.Kill(process.Id, SigInterrupt);
+        var exited = process.WaitForExitAsync(CancellationToken.None);
+        await exited.WaitAsync(StopGrace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        process.Kill();
+        await exited;
+    }
+
+    private async Task<ResticExit> ReadErrorsAsync(StreamReader reader)
+    {
+        var (lines, hasReadErrors) = (new Queue<string>(), false);
+        while (await reader.ReadLineAsync() is { } raw)
+            foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            {
+                hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal)
+                    && !line.Contains("no such file or directory", StringComparison.Ordinal);
+                lines.Enqueue(Redacted(line));
+                if (lines.Count > MaxErrorLines)
+                    lines.Dequeue();
+            }
+        return new ResticExit(0, [.. lines]) { HasReadErrors = hasReadErrors };
+    }
+
+    /// <summary>A server may repeat a key in its error. A short value would garble restic's own words.</summary>
+    private string Redacted(string line)
+    {
+        foreach (var secret in (ReadOnlySpan<string>)[access.SecretKey, access.AccessKey])
+            if (secret.Length >= 8)
+                line = line.Replace(secret, "***", StringComparison.Ordinal);
+        return line;
+    }
+}

@@ -1,0 +1,190 @@
+using System.Text.Json;
+using Orchestrator.Model;
+
+namespace Orchestrator.Runtime.Restic;
+
+/// <summary>The operations on the snapshots of one volume. All of them throw <see cref="ResticException"/>.</summary>
+internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest request, TimeProvider time)
+{
+    /// <summary>The newest ones are listed. They fit into one frame.</summary>
+    private const int MaxSnapshots = 5000;
+
+    /// <summary>A host name of its own hides a precopy from <c>restic restore latest --host</c>.</summary>
+    private string PrecopyHost => $"{request.Host}@precopy";
+
+    public async Task<ResticResult> ListAsync(bool creates, CancellationToken ct)
+    {
+        var (exit, snapshots) = await SnapshotsAsync(request.Host, [ResticSnapshot.Tag], ct);
+        if (!exit.IsRepositoryMissing)
+        {
+            exit.Require();
+            return new ResticResult { Snapshots = snapshots };
+        }
+        if (!creates)
+            throw new ResticException($"there is no repository at {request.Access.Location}");
+        await RunAsync(["init"], ct);
+        return new ResticResult { IsNewRepository = true };
+    }
+
+    public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
+    {
+        var isPrecopy = request.Operation == ResticOperation.Precopy;
+        var startedAt = time.GetUtcNow();
+        if (isPrecopy)
+            await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);
+        if (request.RereadSince is { } since)
+            await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
+        var parent = request.Snapshot.Length > 0 ? $"--parent={request.Snapshot}" : "--force";
+        // By its name, because "." would lose the owner and mode of the directory.
+        var (exit, result) = await SaveAsync(
+            isPrecopy ? PrecopyHost : request.Host,
+            [parent, "--", Path.GetFileName(directory)],
+            call => call with { Directory = Path.GetDirectoryName(directory)! }, ct);
+        if (exit.Code == 0 || isPrecopy)
+            return result with { StartedAt = startedAt };
+        if (request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors)
+            return result with { Warning = "some files were deleted while they were backed up" };
+        var removal = await restic.RunAsync(new(["forget", result.Snapshot], DiscardAsync), ct);
+        throw new ResticException($"some files could not be read. {exit.Message}" + (removal.Code == 0 ? ""
+            : $". Remove the incomplete snapshot: restic forget {result.Snapshot}"));
+    }
+
+    /// <param name="write">throws unless the data is complete, and then no snapshot is saved</param>
+    public async Task<ResticResult> BackUpAsync(Func<Stream, CancellationToken, Task> write, CancellationToken ct)
+    {
+        var (exit, result) = await SaveAsync(
+            request.Host, ["--stdin", $"--stdin-filename={request.FileName}", "--force"],
+            call => call with { Write = write }, ct);
+        exit.Require();
+        return result;
+    }
+
+    /// <summary>Removes the precopies, and the snapshots with the request's tags that the retention drops.</summary>
+    public async Task<ResticResult> PruneAsync(CancellationToken ct)
+    {
+        var keep = request.Retention;
+        (string Unit, int Count)[] counts =
+        [
+            ("last", keep.Last), ("hourly", keep.Hourly), ("daily", keep.Daily), ("weekly", keep.Weekly),
+            ("monthly", keep.Monthly),
+        ];
+        string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
+        var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, ct);
+        exit.Require();
+        if (!precopies.IsEmpty)
+            await RunAsync(["forget", $"--prune={rules.Length == 0}", .. precopies.Select(one => one.Id)], ct);
+        // By default restic also groups by path, which changes with a move or a restore.
+        if (rules.Length > 0)
+            await RunAsync(
+                ["forget", "--prune", "--group-by=host", .. Filter(request.Host, request.Tags), .. rules], ct);
+        return new ResticResult();
+    }
+
+    /// <param name="directory">empty, unless an earlier attempt has completed</param>
+    public async Task<ResticResult> RestoreAsync(string directory, CancellationToken ct)
+    {
+        if (Directory.EnumerateFileSystemEntries(directory).Any())
+            return new ResticResult();
+        var (listing, version) = (new SnapshotListing(), "");
+        (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], Messages(line =>
+        {
+            listing.Add(line);
+            restic.Meter.Steps++;
+        })), ct)).Require();
+        var root = listing.RequireRoot();
+        restic.Meter.BytesTotal = listing.Bytes;
+        await restic.RunAsync(new(["version"], async (output, token) =>
+        {
+            using var reader = new StreamReader(output);
+            version = await reader.ReadToEndAsync(token);
+        }), ct);
+        var staging = $"{directory}.restoring";
+        try
+        {
+            VolumeFiles.Delete(staging);
+            string[] sparse = version.StartsWith("restic 0.14.", StringComparison.Ordinal) ? [] : ["--sparse"];
+            var call = new ResticCall(
+                ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
+            (await restic.RunAsync(call with { MeasuresWrites = true }, ct)).Require();
+            await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
+        }
+        finally
+        {
+            VolumeFiles.Delete(staging);
+        }
+        return new ResticResult { Bytes = listing.Bytes };
+    }
+
+    public async Task<ResticResult> RestoreAsync(Func<Stream, CancellationToken, Task> read, CancellationToken ct)
+    {
+        var call = new ResticCall(["dump", "--no-lock", request.Snapshot, $"/{request.FileName}"], read);
+        (await restic.RunAsync(call, ct)).Require();
+        return new ResticResult { Bytes = restic.Meter.BytesDone };
+    }
+
+    /// <summary>restic removes only stale locks: those of dead local processes, and those older than 30 min.</summary>
+    public Task UnlockAsync(CancellationToken ct) => restic.RunAsync(new(["unlock"], DiscardAsync), ct);
+
+    private static string[] Filter(string host, ImmutableArray<string> tags) =>
+        [$"--host={host}", $"--tag={string.Join(',', tags)}"];
+
+    private static Task DiscardAsync(Stream output, CancellationToken ct) => output.CopyToAsync(Stream.Null, ct);
+
+    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> take) => async (output, ct) =>
+    {
+        using var reader = new StreamReader(output, leaveOpen: true);
+        while (await reader.ReadLineAsync(ct) is { } line)
+            take(ResticOutput.Parse(line) ?? new ResticLine { Message = line });
+    };
+
+    private async Task RunAsync(string[] arguments, CancellationToken ct) =>
+        (await restic.RunAsync(new(arguments, DiscardAsync), ct)).Require();
+
+    /// <returns>the exit code is 0, or says that the snapshot is incomplete</returns>
+    private async Task<(ResticExit Exit, ResticResult Result)> SaveAsync(
+        string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
+    {
+        var (meter, summary) = (restic.Meter, new ResticLine());
+        var call = new ResticCall(["backup", "--json", .. Filter(host, request.Tags), .. source], Messages(line =>
+        {
+            if (line.MessageType == "summary")
+                summary = line;
+            else if (line.MessageType == "status")
+                (meter.BytesDone, meter.BytesTotal, meter.Steps) =
+                    (line.BytesDone, line.TotalBytes, line.FilesDone + line.BytesDone);
+        }));
+        var exit = await restic.RunAsync(adapt(call), ct);
+        if (exit.Code != ResticExit.Incomplete)
+            exit.Require();
+        return ResticOutput.IsSnapshotId(summary.SnapshotId)
+            ? (exit, new ResticResult { Snapshot = summary.SnapshotId!, Bytes = summary.TotalBytesProcessed })
+            : throw new ResticException($"restic saved no snapshot. {exit.Message}");
+    }
+
+    private async Task<(ResticExit Exit, ImmutableArray<ResticSnapshot> Snapshots)> SnapshotsAsync(
+        string host, ImmutableArray<string> tags, CancellationToken ct)
+    {
+        var (snapshots, isValid) = (new List<ResticSnapshot>(), true);
+        var exit = await restic.RunAsync(
+            new(["snapshots", "--json", "--no-lock", .. Filter(host, tags)], ReadAsync), ct);
+        return exit.Code == 0 && !isValid
+            ? throw new ResticException("cannot parse restic's list of snapshots: install version 0.14 or newer")
+            : (exit, [.. snapshots.OrderBy(snapshot => snapshot.Time).TakeLast(MaxSnapshots)]);
+
+        async Task ReadAsync(Stream output, CancellationToken token)
+        {
+            try
+            {
+                await foreach (var line in JsonSerializer.DeserializeAsyncEnumerable(
+                    output, ResticJson.Default.ResticLine, token))
+                    if (ResticOutput.IsSnapshotId(line?.Id))
+                        snapshots.Add(ResticOutput.ToSnapshot(line!));
+            }
+            catch (JsonException)
+            {
+                isValid = false;
+                await DiscardAsync(output, token);
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using System.IO.Enumeration;
+using System.Runtime.InteropServices;
+using Orchestrator.Runtime.Processes;
+
+namespace Orchestrator.Runtime.Restic;
+
+/// <summary>The blocking file operations around a backup or a restore.</summary>
+internal static partial class VolumeFiles
+{
+    private const int CurrentDirectory = -100;
+    private const int NoFollow = 0x100;
+    private const long Now = (1 << 30) - 1;
+    private const long Unchanged = (1 << 30) - 2;
+
+    /// <summary>Covers file systems with coarse timestamps.</summary>
+    private static readonly TimeSpan ClockMargin = TimeSpan.FromSeconds(2);
+
+    /// <summary>Flushes the file system. Afterwards, a write to a mapped file updates its timestamp again.</summary>
+    public static void Flush(string directory)
+    {
+        var descriptor = Open(directory, Native.CloseOnExec);
+        if (descriptor < 0)
+            throw Failure($"cannot open {directory}");
+        try
+        {
+            if (SyncFileSystem(descriptor) < 0)
+                throw Failure($"cannot flush {directory}");
+        }
+        finally
+        {
+            _ = Native.Close(descriptor);
+        }
+    }
+
+    /// <summary>
+    /// Makes restic read recently modified files again, by updating their ctime. A write through a memory mapping, or
+    /// within one clock tick, may have followed the precopy's read without changing a timestamp.
+    /// </summary>
+    public static void MarkChanged(string directory, DateTimeOffset since, CancellationToken ct)
+    {
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        var recent = new FileSystemEnumerable<string>(directory, (ref entry) => entry.ToFullPath(), options)
+        {
+            ShouldIncludePredicate = (ref entry) =>
+            {
+                ct.ThrowIfCancellationRequested();
+                return !entry.IsDirectory && entry.LastWriteTimeUtc >= since - ClockMargin;
+            },
+        };
+        long[] accessTimeOnly = [0, Now, 0, Unchanged];
+        foreach (var path in recent)
+            if (SetTimes(CurrentDirectory, path, accessTimeOnly, NoFollow) < 0)
+                throw Failure($"cannot mark {path} as changed");
+    }
+
+    /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>
+    public static void Publish(string restored, string directory)
+    {
+        Flush(restored);
+        if (Rename(restored, directory) < 0)
+            throw Failure($"cannot move the restored files to {directory}");
+        Flush(directory);
+    }
+
+    public static void Delete(string directory)
+    {
+        if (Directory.Exists(directory))
+            Directory.Delete(directory, recursive: true);
+    }
+
+    private static IOException Failure(string what) => new($"{what}: {Marshal.GetLastPInvokeErrorMessage()}");
+
+    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
+    private static partial int SyncFileSystem(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Rename(string from, string to);
+
+    [LibraryImport("libc", EntryPoint = "utimensat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int SetTimes(int directory, string path, [In] long[] times, int flags);
+}
