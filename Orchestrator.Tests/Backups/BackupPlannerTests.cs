@@ -108,6 +108,20 @@ internal sealed class BackupPlannerTests
     }
 
     [Test]
+    public void A_restored_cluster_repeats_no_run_and_no_missed_backup()
+    {
+        AddPolicy("data");
+        Queue("data", restoreOn: "b");
+        Advance();
+        _cluster.Plane.Advance(TimeSpan.FromDays(1));
+        Apply([.. BackupScheduler.AfterRestore(State, Now)]);
+        Schedule();
+        Advance();
+        Assert.That(Runs, Is.Empty);
+        Assert.That(State.Volumes.Values.Single().Hold, Is.Null);
+    }
+
+    [Test]
     public void Backups_into_one_repository_take_turns()
     {
         _cluster.Create("other", VolumeCluster.Named("more"));

@@ -6,15 +6,16 @@ import { textFilter } from './filter.js';
 import { link, remembered } from './route.js';
 import { now, read } from './server.js';
 import { h } from './view.js';
-import { ago, byName, capital, count, fullMoment, lasting } from './words.js';
+import { ago, byName, bytes, capital, count, fullMoment, lasting } from './words.js';
 
 /**
  * @typedef {{LastBackup?: string, NextBackup?: string, Overdue?: boolean, Failures?: number, Error?: string,
  *     Warning?: string}} Backup
  * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State', string>
  *     & {UsedBy?: string[], Operation?: string, Warning?: string}} Copy
- * @typedef {{Name: string, Copies: Copy[], Backup?: Backup}} Volume
- * @typedef {{name: string, copy: Copy, backup?: Backup, isCurrent: boolean}} Row
+ * @typedef {{To: string, Phase: string, Message?: string, Bytes?: number, TotalBytes?: number}} Move
+ * @typedef {{Name: string, Copies: Copy[], Backup?: Backup, Move?: Move}} Volume
+ * @typedef {{name: string, copy: Copy, backup?: Backup, move?: Move, isCurrent: boolean}} Row
  */
 
 /** Milliseconds. The watch stream does not report volumes. */
@@ -36,10 +37,11 @@ const Columns = [
     {
         title: 'State',
         isLong: true,
-        cell: ({ copy }) => [
+        cell: ({ copy, move, isCurrent }) => [
             badge(copy.State, Kinds[copy.State]),
             copy.Operation && [' ', badge(copy.Operation, 'busy')],
             note(copy.Warning),
+            isCurrent && move && note(moveText(move)),
         ],
     },
     {
@@ -57,6 +59,13 @@ const Columns = [
 
 /** @param {string | undefined} text */
 const note = text => text && h('div', { class: 'soft' }, capital(text));
+
+/** @param {Move} move */
+function moveText({ To, Phase, Message, Bytes, TotalBytes }) {
+    if (Phase === 'completed' || Phase === 'cancelled') return undefined;
+    const amount = Phase !== 'failed' && TotalBytes ? `, ${bytes(Bytes ?? 0)} of ${bytes(TotalBytes)}` : '';
+    return `move${To ? ` to ${To}` : ''}: ${Phase}${amount}${Message ? `: ${Message}` : ''}`;
+}
 
 /** @param {Backup | undefined} backup */
 function lastBackup(backup) {
@@ -83,8 +92,8 @@ export function volumesView() {
         const rows = (all ?? [])
             .filter(volume => textFilter(remembered('filter'))(volume.Name))
             .sort((a, b) => byName(a.Name, b.Name))
-            .flatMap(({ Name, Copies, Backup }) =>
-                Copies.map((copy, i) => ({ name: Name, copy, backup: Backup, isCurrent: i === 0 })),
+            .flatMap(({ Name, Copies, Backup, Move }) =>
+                Copies.map((copy, i) => ({ name: Name, copy, backup: Backup, move: Move, isCurrent: i === 0 })),
             );
         return h(
             'div',

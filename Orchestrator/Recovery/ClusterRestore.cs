@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Api;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Consensus;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
@@ -77,8 +78,9 @@ internal sealed class ClusterRestore
     }
 
     /// <summary>What this host's log begins with, behind the backup's state.</summary>
-    public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context) =>
-        SoleManager.Of(_state, new Node
+    public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context)
+    {
+        var first = SoleManager.Of(_state, new Node
         {
             Id = Identity.NodeId,
             Meta = ObjectMeta.New(context.Now),
@@ -87,6 +89,8 @@ internal sealed class ClusterRestore
             Status = new NodeStatus { Since = context.Now },
             ManagerAddress = managerAddress,
         });
+        return first with { Changes = [.. first.Changes, .. BackupScheduler.AfterRestore(_state, context.Now)] };
+    }
 
     public RestoredCluster Outcome() => new(
         Identity.NodeId, _image.TakenAt, _state.Services.Count,

@@ -27,6 +27,17 @@ internal static class BackupScheduler
             .Where(changes => !changes.IsEmpty);
     }
 
+    /// <summary>
+    /// For a state that is restored from the past. Repeating one of its restores would discard newer data, and an
+    /// immediate backup would hide the newest snapshot behind an outdated one.
+    /// </summary>
+    public static IEnumerable<Change> AfterRestore(StateSnapshot state, DateTimeOffset now) =>
+    [
+        .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsOver).Select(Change.Delete),
+        .. state.All(StoredKinds.BackupPolicies).Values.Select(
+            policy => Change.Update(policy with { ScheduledUntil = now })),
+    ];
+
     /// <summary>Times that were missed, for example without a leader, result in one backup.</summary>
     private static ImmutableArray<Change> Schedule(
         BackupCatalog catalog, BackupPolicy policy, DateTimeOffset now, Func<string> ids)
