@@ -128,10 +128,10 @@ internal sealed class VolumeCluster
         Plane.Apply([.. StatusDecision.Decide(State, [new(task.NodeId!.Value, new() { TaskId = task.Id, Status = status })], Plane.Now)]);
     }
 
-    /// <summary>Lets 90 s pass, more than a drain's deadline.</summary>
-    public void Run()
+    /// <summary>By default 90 s pass, more than a drain's deadline.</summary>
+    public void Run(int rounds = 30)
     {
-        for (var round = 0; round < 30; round++)
+        for (var round = 0; round < rounds; round++)
         {
             Plane.Settle();
             foreach (var task in State.Tasks.Values.Where(task => task.Status.State.HoldsResources() && task.Status.State != task.Desired

@@ -6,6 +6,8 @@ namespace Orchestrator.Model;
 /// <summary>The drain deadline, which is a label of the node.</summary>
 public static class Draining
 {
+    private static readonly ImmutableArray<string> Labels = [LabelNames.DrainDeadline, LabelNames.MoveVolumes];
+
     public static TimeSpan DeadlineOf(Node node) =>
         node.Spec.Labels.TryGetValue(LabelNames.DrainDeadline, out var text)
         && DurationSyntax.TryParse(text, out var time)
@@ -13,15 +15,23 @@ public static class Draining
             : Defaults.DrainDeadline;
 
     /// <summary>
-    /// A deadline is for one time: when tasks may come again it is forgotten, unless it was just given.
+    /// Identifies the request to move the node's volumes; null unless the node is drained with them. Each new value
+    /// retries the volumes that could not be moved.
     /// </summary>
+    public static string? MoveRequestOf(Node node) => node.Spec.Availability == Availability.Drain
+        && node.Spec.Labels.GetValueOrDefault(LabelNames.MoveVolumes) is { Length: > 0 } request and not "false"
+            ? request
+            : null;
+
+    /// <summary>A drain's labels are removed when it ends, unless they were changed in the same update.</summary>
     public static NodeSpec Following(NodeSpec before, NodeSpec next) =>
         before.Availability == Availability.Drain && next.Availability != Availability.Drain
-        && DeadlineText(next) == DeadlineText(before)
-            ? next with { Labels = next.Labels.Remove(LabelNames.DrainDeadline) }
+            ? next with
+            {
+                Labels = next.Labels.RemoveRange(Labels.Where(
+                    label => next.Labels.GetValueOrDefault(label) == before.Labels.GetValueOrDefault(label))),
+            }
             : next;
-
-    private static string? DeadlineText(NodeSpec spec) => spec.Labels.GetValueOrDefault(LabelNames.DrainDeadline);
 
     /// <returns>what is wrong with the label; null when nothing is</returns>
     public static string? ProblemOf(NodeSpec spec) =>

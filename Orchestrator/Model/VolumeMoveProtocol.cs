@@ -68,7 +68,7 @@ public sealed record VolumeTransferFrame
 
     [Key(0)] public VolumeFrameKind Kind { get; init; }
 
-    [Key(1)] public byte[] Data { get; init; } = [];
+    [Key(1)] public ReadOnlyMemory<byte> Data { get; init; }
 
     /// <summary>The size of the volumes; in a pass, how much of it the sender has read.</summary>
     [Key(2)] public long Bytes { get; init; }

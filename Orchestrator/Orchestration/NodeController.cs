@@ -51,14 +51,16 @@ public sealed class NodeController : IController
         if (context.State.Level < Formats.Lifecycle)
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        var kept = tasks.Where(task => task.Eviction is { Drains: true } && !NodeFitness.IsDrained(context.State, task))
+            .Select(task => Change.Update(task with { Meta = task.Meta.Touched(context.Now), Eviction = null }));
         if (node.Spec.Availability != Availability.Drain)
-            return tasks.Where(task => task.Eviction is { Drains: true })
-                .Select(task => Change.Update(task with { Meta = task.Meta.Touched(context.Now), Eviction = null }));
+            return kept;
         var eviction = new Eviction
         {
             Reason = $"node {node.Description.Hostname} is drained", At = context.Now, Gentle = true, Drains = true,
         };
-        return tasks.Where(task => task is { Eviction: null, OnlyNode: null, Status.State: TaskState.Running })
-            .Select(task => Change.Update(task.Evicted(eviction)));
+        return tasks.Where(task => task is { Eviction: null, OnlyNode: null, Status.State: TaskState.Running }
+                && NodeFitness.IsDrained(context.State, task))
+            .Select(task => Change.Update(task.Evicted(eviction))).Concat(kept);
     }
 }

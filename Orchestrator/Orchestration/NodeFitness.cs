@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
@@ -42,8 +43,10 @@ internal static class NodeFitness
         return false;
     }
 
+    /// <summary>False for a task that stays until the drain has moved its volumes.</summary>
     public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id)?.Spec.Availability == Availability.Drain;
+        task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
+        && !VolumeDrains.Keeps(state, node, task);
 
     /// <summary>
     /// Its node's controller tells it to go, and from then on counts the node's deadline. Under older leaders it goes

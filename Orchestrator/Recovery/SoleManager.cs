@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -19,6 +20,7 @@ internal static class SoleManager
             ManagerAddress = "",
         })),
         state.Node(manager.Id) is null ? Change.Create(manager) : Change.Update(manager),
+        .. VolumeHolds.AfterRecovery(state),
     ]);
 
     public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>

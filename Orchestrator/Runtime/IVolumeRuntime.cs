@@ -6,7 +6,7 @@ namespace Orchestrator.Runtime;
 public interface IVolumeRuntime
 {
     /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>
-    /// <exception cref="RuntimeException">Rejected: its data is not in a directory that the daemon can reach</exception>
+    /// <exception cref="RuntimeException">Rejected: the daemon cannot reach the data as a directory</exception>
     Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
         throw new NotImplementedException();
 

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Scheduling.Locality;
@@ -93,7 +94,7 @@ internal sealed class SchedulingRun(
         {
             var data = group.Data = Volumes.Locate(tasks[at]);
             var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
-            if (nodes.Where(node => NodeFilters.All.PassAll(group, node)).MinBy(group.RankOf) is { } best)
+            if (nodes.Where(node => Takes(node, tasks[at], group)).MinBy(group.RankOf) is { } best)
             {
                 _table.Journal.Add(best.Index);
                 group.Place(best);
@@ -116,6 +117,11 @@ internal sealed class SchedulingRun(
             return _nodes[at] is not null || _refused.ContainsKey(at);
         }
     }
+
+    private bool Takes(Candidate node, ServiceTask task, SpecialNodes group) =>
+        NodeFilters.All.FirstRefusal(group, node) is not { } refusal
+        || (refusal.Name == "ready" && VolumeDrains.MayReturn(state, node.Node, task)
+            && NodeFilters.All.Remove(refusal).PassAll(group, node));
 
     /// <summary>
     /// The slot's last node is worth waiting for: it has only missed a heartbeat, or the task's own predecessor is in

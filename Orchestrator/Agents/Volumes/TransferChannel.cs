@@ -81,7 +81,7 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
         var length = _unsentLength;
         _unsentLength = 0;
         if (length > 0)
-            Send(new VolumeTransferFrame { Data = length == _unsent.Length ? _unsent : _unsent[..length] });
+            Send(new VolumeTransferFrame { Data = _unsent.AsMemory(0, length) });
     }
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));

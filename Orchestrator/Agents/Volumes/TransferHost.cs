@@ -40,11 +40,9 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
         return [.. directories];
     }
 
-    private static RuntimeTask TaskOf(PrefetchedImage image) => new()
-    {
-        TaskId = default, ServiceId = default, ServiceName = "", NodeId = default, ClusterId = default,
-        Container = new ContainerSpec { Image = image.Image },
-        RegistryAuth = image.RegistryAuth,
-        Pull = image.MayPull ? PullPolicy.Always : PullPolicy.Never,
-    };
+    private static RuntimeTask TaskOf(PrefetchedImage image) =>
+        new(default, default, default, default, "", "", new ContainerSpec { Image = image.Image })
+        {
+            RegistryAuth = image.RegistryAuth, Pull = image.MayPull ? PullPolicy.Always : PullPolicy.Never,
+        };
 }

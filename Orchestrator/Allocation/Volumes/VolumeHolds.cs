@@ -45,6 +45,23 @@ internal static class VolumeHolds
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) => copy.Hold is { StopsTasks: true }
         && state.Node(copy.NodeId) is { IsReady: true } && !UsersOf(state, copy).Any();
 
+    /// <summary>The task was evicted by a hold.</summary>
+    public static bool HasStopped(StateSnapshot state, ServiceTask task) => task.Eviction is { } eviction
+        && VolumeMounts.Of(state, task).Any(mount =>
+            eviction.Reason.StartsWith($"volume {EngineNames.Plain(mount.Name)} is ", StringComparison.Ordinal));
+
+    /// <summary>
+    /// For a state that is restored from the past: a copy that was incomplete then may have the current data now.
+    /// Without its hold, it is neither overwritten nor deleted.
+    /// </summary>
+    public static IEnumerable<Change> AfterRecovery(StateSnapshot state) => state.Volumes.Values
+        .Where(copy => copy is { IsIncomplete: true, Hold: not null }).Select(copy => Change.Update(copy with
+        {
+            Hold = null,
+            Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
+                + "saved. If that finished, it has the current data: select it with swarmnet volume reset --copy",
+        }));
+
     /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>
     public static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {

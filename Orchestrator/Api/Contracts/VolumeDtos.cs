@@ -11,6 +11,63 @@ public sealed record ClusterVolumeDto
     public string Node { get; set; } = "";
 
     public IReadOnlyList<VolumeCopyDto> Copies { get; set; } = [];
+
+    /// <summary>The move in progress, or else the latest one of the past day.</summary>
+    public VolumeMoveDto? Move { get; set; }
+}
+
+public sealed record VolumeMoveDto
+{
+    public const string Copying = "copying";
+    public const string Completed = "completed";
+    public const string Failed = "failed";
+    public const string Cancelled = "cancelled";
+
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    /// <summary>The volume that was named, then those that share tasks with it.</summary>
+    public IReadOnlyList<string> Volumes { get; set; } = [];
+
+    /// <summary>Host name of the source.</summary>
+    public string From { get; set; } = "";
+
+    /// <summary>Host name of the target; empty if a drain found none.</summary>
+    public string To { get; set; } = "";
+
+    /// <summary>
+    /// <c>preparing</c>, <c>copying</c>, <c>waiting</c>, <c>stopping</c>, <c>finishing</c>, <c>starting</c>,
+    /// <c>completed</c>, <c>failed</c> or <c>cancelled</c>.
+    /// </summary>
+    public string Phase { get; set; } = "";
+
+    /// <summary>Why the move waits, was interrupted or failed.</summary>
+    public string? Message { get; set; }
+
+    /// <summary>The first pass copies everything, and later ones the changes.</summary>
+    public int Pass { get; set; }
+
+    /// <summary>Read in this pass.</summary>
+    public long Bytes { get; set; }
+
+    public long TotalBytes { get; set; }
+
+    public DateTimeOffset CreatedAt { get; set; }
+
+    /// <summary>When the tasks were told to stop.</summary>
+    public DateTimeOffset? StoppedAt { get; set; }
+
+    public DateTimeOffset? EndedAt { get; set; }
+}
+
+/// <summary>The progress of a drain that moves volumes. Names in other namespaces are qualified.</summary>
+public sealed record NodeVolumeMovesDto
+{
+    /// <summary>The moves from the node that are in progress, or have ended during this drain.</summary>
+    public IReadOnlyList<VolumeMoveDto> Moves { get; set; } = [];
+
+    /// <summary>Volumes that have neither moved nor failed to move.</summary>
+    public IReadOnlyList<string> Remaining { get; set; } = [];
 }
 
 public sealed record VolumeCopyDto
@@ -58,6 +115,8 @@ public sealed record VolumeCopyDto
 }
 
 [JsonSerializable(typeof(ClusterVolumeDto))]
+[JsonSerializable(typeof(NodeVolumeMovesDto))]
+[JsonSerializable(typeof(VolumeMoveDto))]
 [JsonSerializable(typeof(IReadOnlyList<ClusterVolumeDto>))]
 public sealed partial class VolumeJson : JsonSerializerContext
 {

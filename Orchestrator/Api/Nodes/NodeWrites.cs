@@ -1,5 +1,6 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -22,6 +23,8 @@ internal static class NodeWrites
         Texts.Labels("Labels", spec.Labels, before.Labels);
         if (Draining.ProblemOf(spec) is { } problem)
             throw ApiException.Bad(problem);
+        if (spec.Labels.ContainsKey(LabelNames.MoveVolumes) && !before.Labels.ContainsKey(LabelNames.MoveVolumes))
+            ClusterLevel.Require(manager, Formats.Pods, "volume moves");
         return manager.UntilAcceptedAsync(state =>
         {
             var node = Lookups.Node(state, target.Name);

@@ -36,7 +36,8 @@ internal static class VolumeDiagnosis
                 yield return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
                     $"task {copy.UsedBy[0]} does not start without it",
                     $"restore it and run swarmnet volume reset --node {copy.Node} {argument}, {orReset}");
-            else if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty)
+            else if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty
+                && (node is not { IsDown: false } || Draining.MoveRequestOf(node) is null))
                 yield return new(
                     Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                     $"task {copy.UsedBy[0]} is waiting for that node", $"make the node available again, {orReset}");

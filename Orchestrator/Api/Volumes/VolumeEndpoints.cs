@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -21,6 +22,52 @@ internal sealed class VolumeEndpoints(ApiContext context)
             http => WriteAsync(http, (writes, node) => writes.Remove(node, http.Flag("stale"))))
             .Requires(Verb.Delete, "volume");
         routes.MapPost("/swarmnet/v1/volumes/{name}/reset", ResetAsync).Requires(Verb.Update, "volume");
+        routes.MapPost("/swarmnet/v1/volumes/{name}/move", MoveAsync).Requires(Verb.Update, "volume");
+        routes.MapPost("/swarmnet/v1/volumes/{name}/move/cancel", CancelMoveAsync).Requires(Verb.Update, "volume");
+        routes.MapGet("/swarmnet/v1/volume-moves/{id}", InspectMoveAsync).Requires(Verb.Read, "volume");
+        routes.MapGet("/swarmnet/v1/nodes/{id}/volume-moves", DrainMovesAsync).Requires(Verb.Update, "node");
+    }
+
+    private Task MoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) => MoveRequests.Start(
+        state, EngineNameOf(http, manager), NodeOf(http, state, "from"),
+        NodeOf(http, state) ?? throw ApiException.Bad("node is missing: give the name or id of the target node"),
+        manager.Ids.Next(), manager.Time.GetUtcNow()));
+
+    private Task CancelMoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) =>
+        MoveRequests.Cancel(state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()));
+
+    /// <param name="decide">returns the move's own change first</param>
+    private async Task WriteMoveAsync(
+        HttpContext http, Func<ManagerContext, StateSnapshot, ImmutableArray<Change>> decide)
+    {
+        var manager = RequireMoves(http);
+        ImmutableArray<Change> changes = [];
+        await manager.UntilAcceptedAsync(state => changes = decide(manager, state), http.RequestAborted);
+        await Respond.JsonAsync(
+            http, VolumeMoveMapper.ToDto((VolumeMove)changes[0].Value!), VolumeJson.Wire.VolumeMoveDto);
+    }
+
+    private Task InspectMoveAsync(HttpContext http)
+    {
+        var move = RequireMoves(http).State.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
+            ?? throw ApiException.Missing($"volume move {http.RouteText("id")} not found");
+        return Respond.JsonAsync(http, VolumeMoveMapper.ToDto(move), VolumeJson.Wire.VolumeMoveDto);
+    }
+
+    /// <summary>Covers all namespaces, and so is only for callers who may drain the node.</summary>
+    private Task DrainMovesAsync(HttpContext http)
+    {
+        var state = RequireMoves(http).State.Unscoped;
+        return Respond.JsonAsync(
+            http, VolumeMoveMapper.DrainOf(state, Lookups.Node(state, http.RouteText("id"))),
+            VolumeJson.Wire.NodeVolumeMovesDto);
+    }
+
+    private ManagerContext RequireMoves(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        ClusterLevel.Require(manager, Formats.Pods, "volume moves");
+        return manager;
     }
 
     private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
@@ -69,7 +116,8 @@ internal sealed class VolumeEndpoints(ApiContext context)
     }
 
     /// <summary>An empty value is refused: from an unset shell variable it would select all nodes.</summary>
-    private static Node? NodeOf(HttpContext http, StateSnapshot state) => !http.Request.Query.ContainsKey("node") ? null
-        : http.Argument("node") is { Length: > 0 } node ? Lookups.Node(state, node)
-        : throw ApiException.Bad("node is empty: give the name or id of a node");
+    private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node") =>
+        !http.Request.Query.ContainsKey(key) ? null
+        : http.Argument(key) is { Length: > 0 } node ? Lookups.Node(state, node)
+        : throw ApiException.Bad($"{key} is empty: give the name or id of a node");
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
@@ -47,6 +48,7 @@ internal sealed class VolumeView(StateSnapshot state)
                 .. copies.OrderBy(copy => !copy.IsActive).ThenBy(copy => copy.Hostname, StringComparer.Ordinal)
                     .Select(Describe),
             ],
+            Move = MoveRequests.LatestOf(state, copies.Key) is { } move ? VolumeMoveMapper.ToDto(move) : null,
         });
 
     public VolumeCopyDto Describe(Volume volume) => new()

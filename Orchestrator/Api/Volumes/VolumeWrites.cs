@@ -62,8 +62,9 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
         var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
             .Append(_draft.New(name, node, requestId) with { IsStale = true }).Where(copy => Exists(copy.EngineName))
-            .Where(copy => chosen.Length == 0 || copy.EngineName == chosen)
-            .Where(copy => !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
+            .Where(copy => chosen.Length > 0
+                ? copy.EngineName == chosen
+                : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
             // An active copy that exists but counts as missing has just been restored by hand.
             .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
@@ -80,7 +81,8 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         Release(replaced);
         _draft.Put(target with
         {
-            IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, Warning = "",
+            IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, IsIncomplete = false,
+            Warning = "",
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
         });
         return [.. _draft.Changes, .. Evictions(_view.IsMissing(target) ? [.. replaced, target] : replaced)];

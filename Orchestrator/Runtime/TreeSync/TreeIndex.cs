@@ -100,8 +100,9 @@ internal sealed class TreeIndex
 
     private void ReadEntry()
     {
-        var (reader, previous) = (_reader!, Entry);
-        Entry = reader.ReadCount(previous.Depth + 1) is var depth and > 0
+        var reader = _reader!;
+        var depth = reader.ReadCount(Entry.Depth + 1);
+        Entry = depth > 0
             ? new(depth, reader.ReadName(), (TreeEntryKind)reader.ReadByte(),
                 new(reader.ReadUInt64(), reader.ReadInt64(), reader.ReadTime(), reader.ReadTime()))
             : default;

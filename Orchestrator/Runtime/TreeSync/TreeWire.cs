@@ -106,6 +106,7 @@ internal static class TreeWire
     public static IOException At(IEnumerable<string> path, Exception cause)
     {
         var text = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(string.Join('/', path)));
-        return new($"/{string.Concat(text.Take(200).Select(c => char.IsControl(c) ? '?' : c))}: {cause.Message}", cause);
+        var shown = string.Concat(text.Take(MaxNameBytes).Select(c => char.IsControl(c) ? '?' : c));
+        return new($"/{shown}: {cause.Message}", cause);
     }
 }

@@ -65,7 +65,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
-        bool IsLost(NodeId id) => VolumeFailover.IsLost(state.Node(id)) || !PlacementFit.Allows(state.Node(id)!, spec);
+        bool IsLost(NodeId id) => state.Node(id) is not { } node || !PlacementFit.Allows(node, spec)
+            || (VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task)));
     }
 
     /// <summary>A location that allows no node; null unless the task could be placed on a copy under a hold.</summary>

@@ -1,15 +1,13 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Specs;
 using Orchestrator.Cli.Syntax;
-using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Nodes;
 
 internal static class NodeUpdate
 {
-    private const string Drain = "drain";
+    private const string Drain = NodeDrain.Availability;
 
     public static CliCommand Build() => new("node update", "Change a node's availability, role or labels.", RunAsync)
     {
@@ -28,6 +26,7 @@ internal static class NodeUpdate
             Flag.Switch("--wait", "With --availability drain: wait until all tasks have moved, and show progress"),
             Flag.Text("--deadline", "With --availability drain: stop remaining tasks after this time (default 1m)",
                 "duration"),
+            Flag.Switch(NodeDrain.MoveVolumes, "With --availability drain: move the node's volumes too"),
             Flag.Text("--role", "Node role: worker or manager"),
             Flag.List("--label-add", "Add or replace a label, key=value"),
             Flag.List("--label-rm", "Remove a label by its key"),
@@ -41,22 +40,19 @@ internal static class NodeUpdate
         var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
         if (availability != Drain && (deadline is not null || run.IsOn("--wait")))
             throw CliException.Usage("--wait and --deadline require --availability drain");
+        if (availability != Drain && run.IsOn(NodeDrain.MoveVolumes))
+            throw CliException.Usage($"{NodeDrain.MoveVolumes} requires --availability drain");
         var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
         var spec = node.Spec with
         {
             Availability = availability ?? node.Spec.Availability, Role = role ?? node.Spec.Role,
         };
         ApplyLabels(run, spec);
-        if (deadline is { } time)
-            spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
-        var warnings = availability == Drain
-            ? await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct)
-            : "";
+        if (availability == Drain)
+            return await NodeDrain.ApplyAsync(run, node, spec, deadline, run.IsOn("--wait"), ct);
         await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
-        run.Error.Write(warnings);
         run.Out.WriteLine(run.Arguments[0]);
-        return run.IsOn("--wait") ? await DrainWatcher.WaitAsync(run, node.Id, ct) : ExitCode.Ok;
+        return ExitCode.Ok;
     }
 
     private static void ApplyLabels(Invocation run, NodeSpecDto spec)

@@ -2,7 +2,7 @@ using Orchestrator.Api.Contracts;
 
 namespace Orchestrator.Cli.Commands.Volumes;
 
-/// <summary><c>volume rm</c> and <c>volume reset</c>.</summary>
+/// <summary><c>volume rm</c>, <c>volume prune</c> and <c>volume reset</c>.</summary>
 internal static class VolumeChanges
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -10,15 +10,26 @@ internal static class VolumeChanges
 
     public static CliCommand BuildRemove() => new(
         "volume rm", "Delete unused volumes and their data.",
-        (run, ct) => BatchRun.EachAsync(run, name => RemoveAsync(run, name, ct)))
+        (run, ct) => BatchRun.EachAsync(run, name => RemoveAsync(run, name, run.IsOn("--stale"), ct)))
     {
         Examples = ["swarmnet volume rm shop_data", "swarmnet volume rm --stale shop_data"],
         Names = VolumeClient.Kind,
         Flags =
         [
             Flag.Text("--node", "Delete only the copies on this node", "node"),
-            Flag.Switch("--stale", "Delete only the copies that a reset or a failover left behind"),
+            Flag.Switch("--stale", "Delete only the copies that a move, reset or failover left behind"),
             Flag.Switch("--force", "Do not fail if the volume does not exist", "-f"),
+        ],
+    };
+
+    public static CliCommand BuildPrune() => new(
+        "volume prune", "Delete the stale copies of volumes that have a current copy.", PruneAsync)
+    {
+        Examples = ["swarmnet volume prune", "swarmnet volume prune --force --node node2"],
+        Flags =
+        [
+            Flag.Text("--node", "Delete only the copies on this node", "node"),
+            Flag.Switch("--force", "Delete the copies; without it, they are only listed", "-f"),
         ],
     };
 
@@ -40,16 +51,47 @@ internal static class VolumeChanges
         await run.Api.ResetVolumeAsync(name, run.Text("--node"), run.Text("--copy"), ct);
         foreach (var copy in await VolumeCalls.CopiesAsync(run.Api, name, ct))
             run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
-                + (copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Removing ? "no longer used" : "current"));
+                + (IsStale(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
         run.Out.WriteLine(name);
     }
 
-    private static async Task RemoveAsync(Invocation run, string name, CancellationToken ct)
+    private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)
     {
-        var node = run.Text("--node") is { } given ? (await NameSearch.NodeAsync(run, given, ct)).Id : null;
-        var onlyStale = run.IsOn("--stale");
+        var (node, listed) = (await NodeAsync(run, ct), new List<string>());
+        foreach (var volume in await run.Api.ListVolumesAsync(null, ct))
+        {
+            var stale = volume.Copies.Where(copy => IsStale(copy) && (node is null || copy.NodeId == node)).ToList();
+            if (stale.Count == 0)
+                continue;
+            // Without a reachable current copy, a stale one may be all that is left of the data.
+            var current = volume.Copies.Where(copy => !IsStale(copy) && copy.State != VolumeCopyDto.Removing).ToList();
+            if (volume.Copies.Any(copy => copy.Operation is not null))
+                run.Error.WriteLine($"Skipped volume {volume.Name}: an operation on it is in progress.");
+            else if (current.Count == 0 || current.Exists(
+                copy => copy.State == VolumeCopyDto.Missing || copy.NodeState is not ("ready" or "drained")))
+                run.Error.WriteLine($"Skipped volume {volume.Name}: its current copy is missing or unreachable.");
+            else if (run.IsOn("--force"))
+                await RemoveAsync(run, volume.Name, onlyStale: true, ct);
+            else
+                listed.AddRange(
+                    stale.Select(copy => $"{volume.Name}: Docker volume {copy.EngineName} on node {copy.Node}"));
+        }
+        listed.ForEach(run.Out.WriteLine);
+        if (listed.Count > 0)
+            run.Error.WriteLine("Nothing was deleted. To delete these copies, add --force.");
+        return ExitCode.Ok;
+    }
+
+    private static bool IsStale(VolumeCopyDto copy) => copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Incomplete;
+
+    private static async Task<string?> NodeAsync(Invocation run, CancellationToken ct) =>
+        run.Text("--node") is { } given ? (await NameSearch.NodeAsync(run, given, ct)).Id : null;
+
+    private static async Task RemoveAsync(Invocation run, string name, bool onlyStale, CancellationToken ct)
+    {
+        var node = await NodeAsync(run, ct);
         var targets = (await VolumeCalls.CopiesAsync(run.Api, name, ct))
-            .Where(copy => (node is null || copy.NodeId == node) && (!onlyStale || copy.State == VolumeCopyDto.Stale))
+            .Where(copy => (node is null || copy.NodeId == node) && (!onlyStale || IsStale(copy)))
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && run.IsOn("--force"))
             return;

@@ -29,6 +29,26 @@ internal static class VolumeClient
         api.PostAsync(
             ApiQuery.With(ApiQuery.Path(Collection, name, "/reset"), ("node", node), ("copy", copy)), body: null, ct);
 
+    public static Task<VolumeMoveDto> MoveVolumeAsync(
+        this ApiClient api, string name, string node, string? from, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name, "/move"), ("node", node), ("from", from)), body: null,
+            VolumeJson.Wire.VolumeMoveDto, ct);
+
+    public static Task<VolumeMoveDto> CancelVolumeMoveAsync(
+        this ApiClient api, string name, string? from, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With(ApiQuery.Path(Collection, name, "/move/cancel"), ("from", from)), body: null,
+            VolumeJson.Wire.VolumeMoveDto, ct);
+
+    public static Task<VolumeMoveDto> GetVolumeMoveAsync(this ApiClient api, string id, CancellationToken ct) =>
+        api.GetAsync(ApiQuery.Path("swarmnet/v1/volume-moves", id), () => VolumeJson.Wire.VolumeMoveDto, ct);
+
+    public static Task<NodeVolumeMovesDto> GetNodeVolumeMovesAsync(
+        this ApiClient api, string node, CancellationToken ct) =>
+        api.GetAsync(
+            ApiQuery.Path("swarmnet/v1/nodes", node, "/volume-moves"), () => VolumeJson.Wire.NodeVolumeMovesDto, ct);
+
     public static Task RemoveVolumeAsync(
         this ApiClient api, string name, string? node, bool onlyStale, CancellationToken ct) =>
         api.DeleteAsync(

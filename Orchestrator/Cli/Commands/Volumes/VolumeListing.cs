@@ -47,7 +47,7 @@ internal static class VolumeListing
         new("Name", "NAME", row => row.Name),
         new("Node", "NODE", row => row.Copy.Node),
         new("NodeState", "NODE STATE", row => row.Copy.NodeState),
-        new("State", "STATE", row => row.Copy.State),
+        new("State", "STATE", row => row.Copy.State + (row.Copy.Operation is { } text ? $" ({text})" : "")),
         new("UsedBy", "USED BY", row => string.Join(", ", row.Copy.UsedBy)),
         new("EngineName", "DOCKER VOLUME", row => row.Copy.EngineName),
         new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now)),
@@ -57,10 +57,12 @@ internal static class VolumeListing
     {
         var text = new PrettyText(run.Out);
         text.Line("Name", volume.Name);
+        text.Line("Move", volume.Move is { } move ? MoveWatcher.StateOf(move) : null);
         foreach (var copy in volume.Copies)
         {
             text.Line("Node", $"{copy.Node} ({copy.NodeState})");
             text.Line("State", copy.State, depth: 1);
+            text.Line("Operation", copy.Operation, depth: 1);
             text.Line("Docker volume", copy.EngineName, depth: 1);
             text.List("Data of", copy.Slots, depth: 1);
             text.List("Used by", copy.UsedBy, depth: 1);

@@ -1,0 +1,94 @@
+using System.Globalization;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Convergence;
+using Orchestrator.Primitives;
+
+namespace Orchestrator.Cli.Commands.Volumes;
+
+/// <summary>Shows the progress of moves: a bar on a terminal, otherwise a line whenever it changes.</summary>
+internal sealed class MoveWatcher(Invocation run)
+{
+    private const int BarWidth = 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>A move outlives an election or the restart of a manager.</summary>
+    private static readonly TimeSpan OutageLimit = TimeSpan.FromMinutes(2);
+
+    private readonly ProgressPrinter _printer = ProgressPrinter.For(run.Context);
+
+    public static string Describe(VolumeMoveDto move) => $"{string.Join(", ", move.Volumes)}: {StateOf(move)}";
+
+    public static string StateOf(VolumeMoveDto move) => move.Phase switch
+    {
+        VolumeMoveDto.Copying when move.Pass > 1 =>
+            $"copying changes to {move.To}, pass {move.Pass}, {Amounts.OfBytes(move.Bytes)} read",
+        VolumeMoveDto.Copying =>
+            $"copying to {move.To}, {Amounts.OfBytes(Copied(move))} of {Amounts.OfBytes(move.TotalBytes)}",
+        "stopping" => $"stopping the tasks on {move.From}",
+        "finishing" => $"sending the last changes to {move.To}",
+        "starting" => $"starting the tasks on {move.To}",
+        VolumeMoveDto.Completed => $"moved {Amounts.OfBytes(move.TotalBytes)} from {move.From} to {move.To} in "
+            + Seconds(move.EndedAt - move.CreatedAt)
+            + (move.Message is null ? $", with {Seconds(move.EndedAt - move.StoppedAt)} of downtime" : ""),
+        VolumeMoveDto.Failed => "the move failed",
+        VolumeMoveDto.Cancelled => "the move was cancelled",
+        _ => $"{move.Phase} to move to {move.To}",
+    } + (move.Message is null ? "" : $": {move.Message}");
+
+    /// <summary>Follows the moves of a node's drain to their end.</summary>
+    /// <returns>whether all volumes have moved</returns>
+    public async Task<bool> FollowDrainAsync(string node, CancellationToken ct)
+    {
+        var reported = new HashSet<string>(StringComparer.Ordinal);
+        while (true)
+        {
+            var drain = await PollAsync(() => run.Api.GetNodeVolumeMovesAsync(node, ct), ct);
+            foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && reported.Add(move.Id)))
+            {
+                Show([]);
+                run.Error.WriteLine(Describe(move));
+            }
+            var active = drain.Moves.Where(move => move.EndedAt is null).ToList();
+            Show(active, drain.Remaining.Except(active.SelectMany(move => move.Volumes)).Count());
+            if (active.Count == 0 && drain.Remaining.Count == 0)
+                return drain.Moves.All(move => move.Phase == VolumeMoveDto.Completed);
+        }
+    }
+
+    public void Show(IEnumerable<VolumeMoveDto> moves, int queued = 0)
+    {
+        var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumb: false };
+        var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
+        var lines = moves.Select(move => (isTerminal ? BarOf(move) : "") + Describe(move))
+            .Concat(queued > 0 ? [$"volumes waiting to move: {queued}"] : []);
+        _printer.Show([.. lines.Select(line => line[..Math.Min(line.Length, width)])]);
+    }
+
+    public async Task<T> PollAsync<T>(Func<Task<T>> read, CancellationToken ct)
+    {
+        var clock = run.Context.Clock;
+        for (var start = clock.GetTimestamp(); ;)
+            try
+            {
+                await Task.Delay(PollInterval, clock, ct);
+                return await read();
+            }
+            catch (CliException e)
+                when (e.ExitCode == ExitCode.Unreachable && clock.GetElapsedTime(start) < OutageLimit)
+            {
+                _printer.Show(["waiting for the managers"]);
+            }
+    }
+
+    private static long Copied(VolumeMoveDto move) =>
+        move.Pass > 1 || move.Phase is not (VolumeMoveDto.Copying or "preparing")
+            ? move.TotalBytes
+            : Math.Min(move.Bytes, move.TotalBytes);
+
+    private static string BarOf(VolumeMoveDto move) =>
+        $"[{new string('=', (int)(BarWidth * Copied(move) / Math.Max(move.TotalBytes, 1))),-BarWidth}] ";
+
+    private static string Seconds(TimeSpan? time) =>
+        Math.Max(time?.TotalSeconds ?? 0, 0).ToString("0.0", CultureInfo.InvariantCulture) + " s";
+}
