@@ -13,6 +13,15 @@ internal sealed class ResticOutputTests
     public void Only_a_storage_that_reports_no_config_has_no_repository(int code, string error, bool isMissing) => Assert.That(
         new ResticExit(code, [error, "Is there a repository at the following location?"]).IsRepositoryMissing, Is.EqualTo(isMissing));
 
+    [TestCase("Stat: The specified bucket does not exist", true)]
+    [TestCase("Stat: Access Denied.", false)]
+    [TestCase("Stat: dial tcp 192.0.2.1:443: connect: connection refused", null)]
+    public void Retries_of_a_permanent_error_are_cut_short(string cause, bool? isMissing) => Assert.That(
+        ResticOutput.PermanentError($"Stat(<config/>) returned error, retrying after 1.2s: {cause}") is { } error
+            ? new ResticExit(137, [error]).IsRepositoryMissing
+            : (bool?)null,
+        Is.EqualTo(isMissing));
+
     [TestCase("""{"message_type":"error","error":{"Op":"lstat","Path":"a","Err":2},"item":"/a"}""", "/a: no such file or directory")]
     [TestCase("""{"message_type":"error","error":{"Op":"read","Err":5},"item":"/a"}""", "/a: error number 5")]
     [TestCase("""{"message_type":"error","error":{},"item":"/a"}""", "/a: cannot be read")]

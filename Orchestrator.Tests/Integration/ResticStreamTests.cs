@@ -35,7 +35,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         _restic = version == "current" ? await LabTools.RequireAsync("restic") : Programs.Find("restic") ?? "";
         if (_restic.Length == 0)
             Assert.Ignore("needs restic");
-        _agent = new ResticAgent(this, _root.Path, TimeProvider.System) { SearchPath = Path.GetDirectoryName(_restic) };
+        _agent = new ResticAgent(this, _root.Child("agent"), TimeProvider.System) { SearchPath = Path.GetDirectoryName(_restic) };
         _request = new ResticStreamRequest
         {
             Access = new() { Location = Repository, Password = "password" }, Host = "default/data", FileName = "dump",
@@ -97,7 +97,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         await MustAsync(Prepare);
         var endless = RunAsync(BackUpStream, exchange: new(this, TimeProvider.System)
         {
-            Input = (_, ct) => Task.Delay(Timeout.Infinite, ct),
+            Input = (_, ct) => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct),
         });
         await Eventually.True("the lock", () => Directory.GetFiles($"{Repository}/locks").Any(file => Path.GetFileName(file).Length == 64));
         Programs.Kill(Programs.With("--stdin-filename=dump").Single(IsOurs));
@@ -157,7 +157,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     [Test]
     public async Task A_node_without_restic_says_how_to_install_it()
     {
-        _agent = new ResticAgent(this, _root.Path, TimeProvider.System) { SearchPath = _root.Path };
+        _agent = new ResticAgent(this, _root.Child("agent"), TimeProvider.System) { SearchPath = _root.Path };
         Assert.That((await RunAsync(Check)).Error, Does.Contain("apt install restic"));
     }
 
@@ -170,13 +170,13 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     {
         await File.WriteAllTextAsync(_root.Child("restic"), $$"""
             #!/bin/sh
-            [ "$2" = forget ] && echo "$3" >"$0.forgotten" && exit
+            [ "$1" = forget ] && echo "$2" >"$0.forgotten" && exit
             echo '{"message_type":"error","error":{"message":"{{error}}"},"item":"/a"}' >&2
             echo '{"message_type":"summary","snapshot_id":"01234567"}'
             exit 3
             """);
         File.SetUnixFileMode(_root.Child("restic"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        _agent = new ResticAgent(this, _root.Path, TimeProvider.System) { SearchPath = _root.Path };
+        _agent = new ResticAgent(this, _root.Child("agent"), TimeProvider.System) { SearchPath = _root.Path };
         var result = await RunAsync(operation);
         Assert.That((result.Error.Length == 0, result.Warning.Length > 0, File.Exists(_root.Child("restic.forgotten"))),
             Is.EqualTo((isKept, isKept, !isKept)), result.Error);

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>SeaweedFS as an S3 server on one address, without telemetry. Its data outlives it.</summary>
-internal sealed class SeaweedServer(Process process) : IAsyncDisposable
+internal sealed class SeaweedServer(Process process, IReadOnlyList<int> ports) : IAsyncDisposable
 {
     public const string AccessKey = "test-access-key";
     public const string SecretKey = "test-secret-key";
@@ -32,7 +32,7 @@ internal sealed class SeaweedServer(Process process) : IAsyncDisposable
             .. Parts.SelectMany((part, i) => new[] { $"-{part}.port={ports[2 * i]}", $"-{part}.port.grpc={ports[(2 * i) + 1]}" }),
             .. more,
         ];
-        var server = new SeaweedServer(Process.Start(command[0], command[1..]));
+        var server = new SeaweedServer(Process.Start(command[0], command[1..]), ports);
         try
         {
             string[] probe = [.. prefix, "curl", "-s", "--noproxy", "*", "-m", "2", $"http://{address}:{ports[0]}/"];
@@ -52,5 +52,7 @@ internal sealed class SeaweedServer(Process process) : IAsyncDisposable
         process.Kill(entireProcessTree: true);
         await process.WaitForExitAsync();
         process.Dispose();
+        for (var i = 0; i < Parts.Length; i++)
+            File.Delete($"/tmp/seaweedfs-{Parts[i]}-grpc-{ports[(2 * i) + 1]}.sock");
     }
 }

@@ -17,12 +17,12 @@ internal sealed class ResticSession(
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ResticMeter _meter = new();
 
-    /// <summary>Completes, without an exception, when no process of this session is left.</summary>
+    /// <summary>Completes, without an exception, when restic has exited.</summary>
     public Task Completion => _completed.Task;
 
     public void Cancel() => _life.CancelSoon();
 
-    /// <param name="earlier">the completion of the run's previous session</param>
+    /// <param name="earlier">the completion of the run's previous stream</param>
     public async Task RunAsync(Task earlier, string home, string? searchPath, CancellationToken ct)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, _life.Token);

@@ -43,11 +43,10 @@ internal sealed class BackupEndpoints(ApiContext context)
             route.Requires(permission(verb).Verb, permission(verb).Kind);
     }
 
-    private static string NameOf(HttpContext http, ManagerContext manager, bool allowsTemplate = true)
+    /// <returns>empty only on the routes of the cluster state</returns>
+    private static string NameOf(HttpContext http, ManagerContext manager)
     {
-        var name = http.Request.RouteValues.ContainsKey("name")
-            ? BackupRequests.VolumeName(manager.Namespace, http.RouteText("name"), allowsTemplate)
-            : "";
+        var name = http.RouteText("name");
         manager.Audit?.Name = name.Length > 0 ? name : null;
         return name;
     }
@@ -131,7 +130,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     private async Task RestoreAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var name = NameOf(http, manager, allowsTemplate: false);
+        var name = NameOf(http, manager);
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.VolumeRestoreDto);
         BackupRun run = null!;
         await manager.UntilAcceptedAsync(
@@ -143,7 +142,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     private async Task ListSnapshotsAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var (state, name) = (manager.State, NameOf(http, manager, allowsTemplate: false));
+        var (state, name) = (manager.State, NameOf(http, manager));
         var query = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.SnapshotQueryDto);
         if (name.Length > 0 && (query.Repository is not null || query.Node is not null))
             manager.Require(new(Verb.Create, Kind), "the request decides where the repository's secrets are sent");
@@ -151,6 +150,8 @@ internal sealed class BackupEndpoints(ApiContext context)
         var (space, repository) = query.Repository is null
             ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
             : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
+        if (name.Length > 0)
+            BackupRequests.VolumeName(space, name, allowsTemplate: false);
         var node = query.Node is { Length: > 0 } given ? Lookups.Node(state, given) : DefaultNode(state, space, name);
         var request = new ResticStreamRequest
         {

@@ -42,6 +42,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     public IEnumerable<Change> SetPolicy(BackupPolicyDto dto)
     {
+        if (name.Length > 0)
+            BackupRequests.VolumeName(_space, name, allowsTemplate: true);
         var (old, settings) = (Own, BackupRequests.Settings(dto, isCluster: name.Length == 0));
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);

@@ -29,7 +29,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             throw ApiException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
         if (_copies.Length > 1)
             throw ApiException.Conflict(RunTransitions.SeveralCopies(name));
-        var source = BackupRequests.VolumeName(manager.Namespace, dto.From ?? name, allowsTemplate: false);
+        var source = dto.From is { } from ? BackupRequests.VolumeName(manager.Namespace, from, false) : name;
         var (writes, command) = (new BackupWrites(manager, state, source), BackupRequests.Command(dto.Command));
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
@@ -48,6 +48,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                 MaxDowntime = BackupRequests.DefaultDowntime,
             },
         };
+        BackupRequests.VolumeName(manager.Namespace, name, allowsTemplate: false);
         if (command.IsEmpty)
             return run with { NodeId = Target().Id };
         if (dto.Node is not null)

@@ -16,8 +16,8 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
     public bool HasReadErrors { get; init; }
 
     /// <summary>The storage responded, and has no repository. An unreachable server does not count.</summary>
-    public bool IsRepositoryMissing => Code == 10 || (Code == 1 && Errors.Any(line =>
-        line.Contains("unable to open config file", StringComparison.Ordinal)
+    public bool IsRepositoryMissing => Code == 10 || (Code != 0 && Errors.Any(line =>
+        line.Contains(ResticOutput.NoConfig, StringComparison.Ordinal)
         && (line.EndsWith("config: no such file or directory", StringComparison.Ordinal)
             || line.Contains("specified key does not exist", StringComparison.Ordinal)
             || line.Contains("specified bucket does not exist", StringComparison.Ordinal))));
@@ -53,6 +53,19 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 /// <summary>Reads restic's <c>--json</c> output. Pure.</summary>
 internal static class ResticOutput
 {
+    public const string NoConfig = "unable to open config file";
+
+    private static readonly string[] PermanentErrors =
+        ["bucket does not exist", "Access Denied", "Access Key Id", "signature", "x509: ", "not a directory"];
+
+    /// <summary>Newer versions retry for 15 minutes to open a repository, whatever the storage responds.</summary>
+    /// <returns>the error as version 0.14 reports it; null unless the line announces a pointless retry</returns>
+    public static string? PermanentError(string line) =>
+        line.StartsWith("Stat(<config/", StringComparison.Ordinal) && line.Split(": ", 2) is [_, var cause]
+        && PermanentErrors.Any(error => cause.Contains(error, StringComparison.OrdinalIgnoreCase))
+            ? $"Fatal: {NoConfig}: {cause}"
+            : null;
+
     /// <returns>null for a line that is not a JSON message</returns>
     public static ResticLine? Parse(string line)
     {

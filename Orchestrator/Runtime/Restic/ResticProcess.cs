@@ -16,8 +16,8 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
     /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
     public Func<Stream, CancellationToken, Task>? Write { get; init; }
 
-    /// <summary>Takes the bytes that the process has written as the progress.</summary>
-    public bool MeasuresWrites { get; init; }
+    /// <summary>Gets the bytes that the process has written, every second. If it throws, restic is stopped.</summary>
+    public Action<long>? Written { get; init; }
 }
 
 /// <summary>Runs restic on one repository. No process outlives its call, or the daemon.</summary>
@@ -46,12 +46,12 @@ internal sealed class ResticProcess(
         await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
         using var process = await StartAsync(call, roots);
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var errors = ReadErrorsAsync(process.StandardError);
+        var errors = ReadErrorsAsync(process);
         var (reading, writing) = (call.Read(process.StandardOutput.BaseStream, life.Token), WriteAsync());
         var isStalled = false;
         try
         {
-            isStalled = !await WatchAsync(process, call.MeasuresWrites, [reading, writing], ct);
+            isStalled = !await WatchAsync(process, call, [reading, writing], ct);
             if (!isStalled)
                 await reading;
         }
@@ -109,7 +109,7 @@ internal sealed class ResticProcess(
         // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
         var start = new ProcessStartInfo(program.SetPriv,
         [
-            "--pdeathsig", "KILL", "--", program.Restic, "--cleanup-cache",
+            "--pdeathsig", "KILL", "--", program.Restic,
             .. roots is null ? Array.Empty<string>()
                 : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
             .. call.Arguments,
@@ -139,7 +139,7 @@ internal sealed class ResticProcess(
         name.ToUpperInvariant() is "HTTP_PROXY" or "HTTPS_PROXY" or "NO_PROXY" or "SSL_CERT_FILE" or "SSL_CERT_DIR";
 
     /// <returns>false if the process stalled</returns>
-    private async Task<bool> WatchAsync(Process process, bool measuresWrites, List<Task> pipes, CancellationToken ct)
+    private async Task<bool> WatchAsync(Process process, ResticCall call, List<Task> pipes, CancellationToken ct)
     {
         var exited = process.WaitForExitAsync(ct);
         var (read, steps, advancedAt) = (0L, Meter.Steps, time.GetTimestamp());
@@ -149,8 +149,7 @@ internal sealed class ResticProcess(
             // A broken pipe means that restic is exiting, and its own error says why.
             if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
                 await first;
-            if (measuresWrites)
-                Meter.BytesDone = Math.Clamp(Counter(process.Id, "wchar:"), Meter.BytesDone, Meter.BytesTotal);
+            call.Written?.Invoke(Counter(process.Id, "wchar:"));
             if (Counter(process.Id, "rchar:") is var now && (now - read >= MinProgressBytes || Meter.Steps != steps))
                 (read, steps, advancedAt) = (now, Meter.Steps, time.GetTimestamp());
             else if (time.GetElapsedTime(advancedAt) > stallLimit)
@@ -186,15 +185,18 @@ internal sealed class ResticProcess(
         await exited;
     }
 
-    private async Task<ResticExit> ReadErrorsAsync(StreamReader reader)
+    private async Task<ResticExit> ReadErrorsAsync(Process process)
     {
         var (lines, hasReadErrors) = (new Queue<string>(), false);
-        while (await reader.ReadLineAsync() is { } raw)
+        while (await process.StandardError.ReadLineAsync() is { } raw)
             foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))
             {
                 hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal)
                     && !line.Contains("no such file or directory", StringComparison.Ordinal);
-                lines.Enqueue(Redacted(line));
+                var permanent = ResticOutput.PermanentError(line);
+                if (permanent is not null)
+                    process.Kill(); // it has no lock yet
+                lines.Enqueue(Redacted(permanent ?? line));
                 if (lines.Count > MaxErrorLines)
                     lines.Dequeue();
             }

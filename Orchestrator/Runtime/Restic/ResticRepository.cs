@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 
 namespace Orchestrator.Runtime.Restic;
 
@@ -8,6 +9,9 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
 {
     /// <summary>The newest ones are listed. They fit into one frame.</summary>
     private const int MaxSnapshots = 5000;
+
+    /// <summary>A restore leaves this much free for the node's other tasks, or 5 % of a smaller disk.</summary>
+    private const long ReservedBytes = 512L << 20;
 
     /// <summary>A host name of its own hides a precopy from <c>restic restore latest --host</c>.</summary>
     private string PrecopyHost => $"{request.Host}@precopy";
@@ -72,7 +76,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, ct);
         exit.Require();
         if (!precopies.IsEmpty)
-            await RunAsync(["forget", $"--prune={rules.Length == 0}", .. precopies.Select(one => one.Id)], ct);
+            await RunAsync(
+                ["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. precopies.Select(one => one.Id)], ct);
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
             await RunAsync(
@@ -105,7 +110,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             string[] sparse = version.StartsWith("restic 0.14.", StringComparison.Ordinal) ? [] : ["--sparse"];
             var call = new ResticCall(
                 ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
-            (await restic.RunAsync(call with { MeasuresWrites = true }, ct)).Require();
+            (await restic.RunAsync(call with { Written = Measure }, ct)).Require();
             await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
         }
         finally
@@ -113,6 +118,15 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             VolumeFiles.Delete(staging);
         }
         return new ResticResult { Bytes = listing.Bytes };
+
+        // The snapshot's size cannot tell in advance whether it fits, because it includes the holes of sparse files.
+        void Measure(long written)
+        {
+            restic.Meter.BytesDone = Math.Clamp(written, restic.Meter.BytesDone, listing.Bytes);
+            if (DiskSpace.Of(directory) is { } disk && disk.FreeBytes < Math.Min(ReservedBytes, disk.TotalBytes / 20))
+                throw new ResticException("the disk is almost full, and the snapshot holds "
+                    + $"{Amounts.OfBytes(listing.Bytes)}: free some space, or choose another node");
+        }
     }
 
     public async Task<ResticResult> RestoreAsync(Func<Stream, CancellationToken, Task> read, CancellationToken ct)
