@@ -220,7 +220,7 @@ internal sealed class BackupPlannerTests
     }
 
     private string[] Actions() =>
-        [.. State.Events.ToImage().Events.Where(one => one.Type == "backup").Select(one => one.Action)];
+        [.. State.Events.ToImage().Events.Where(one => one is { Type: "backup", Action: not "start" }).Select(one => one.Action)];
 
     private BackupRun Find(string id) => State.All(StoredKinds.BackupRuns)[id];
 

@@ -8,17 +8,20 @@ internal static class BackupEvents
 {
     private const int MaxTextLength = 300;
 
-    public static EventRule Runs { get; } = new(["complete", "restore", "fail", "warning", "overdue"], EmitRun);
+    public static EventRule Runs { get; } =
+        new(["start", "complete", "restore", "fail", "warning", "overdue"], EmitRun);
 
     public static EventRule Policies { get; } = new(["create", "remove"], EmitPolicy);
 
     private static void EmitRun(EventBatch batch, Change change)
     {
-        if (change.Value is not BackupRun { IsOver: true } run
-            || batch.Before.All(StoredKinds.BackupRuns).GetValueOrDefault(change.Key) is { IsOver: true })
+        var old = batch.Before.All(StoredKinds.BackupRuns).GetValueOrDefault(change.Key);
+        if (change.Value is not BackupRun run || old?.IsOver == run.IsOver)
             return;
         var attributes = Of(run.Namespace, run.Volume).Add("operation", run.IsRestore ? "restore" : "backup");
-        if (run.Phase == BackupPhase.Failed)
+        if (!run.IsOver)
+            Add("start", attributes);
+        else if (run.Phase == BackupPhase.Failed)
             Add("fail", attributes.Add("error", Shortened(run.Error)));
         else
             Add(run.IsRestore ? "restore" : "complete", attributes.Add("snapshot", run.Snapshot));
