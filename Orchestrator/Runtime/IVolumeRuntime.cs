@@ -6,7 +6,7 @@ namespace Orchestrator.Runtime;
 public interface IVolumeRuntime
 {
     /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>
-    /// <exception cref="RuntimeException">Rejected: its data is not in a directory that the daemon can reach</exception>
+    /// <exception cref="RuntimeException">Rejected: the daemon cannot reach the data as a directory</exception>
     Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
         throw new NotImplementedException();
 
@@ -15,6 +15,10 @@ public interface IVolumeRuntime
     /// <exception cref="RuntimeException">Rejected: another volume has the name</exception>
     Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
         throw new NotImplementedException();
+
+    /// <summary>The name of a running container that mounts the volume, even one that is no task; null if none does.
+    /// </summary>
+    Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult<string?>(null);
 
     /// <summary>Deletes the volume and the stopped task containers that hold it. Succeeds if it is gone.</summary>
     /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>

@@ -1,6 +1,7 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
@@ -47,6 +48,7 @@ internal sealed class VolumeView(StateSnapshot state)
                 .. copies.OrderBy(copy => !copy.IsActive).ThenBy(copy => copy.Hostname, StringComparer.Ordinal)
                     .Select(Describe),
             ],
+            Move = MoveRequests.LatestOf(state, copies.Key) is { } move ? VolumeMoveMapper.ToDto(move) : null,
         });
 
     public VolumeCopyDto Describe(Volume volume) => new()
@@ -62,6 +64,7 @@ internal sealed class VolumeView(StateSnapshot state)
         },
         EngineName = volume.EngineName,
         State = volume.Removal.Length > 0 ? VolumeCopyDto.Removing
+            : volume.IsIncomplete ? VolumeCopyDto.Incomplete
             : volume.IsStale ? VolumeCopyDto.Stale
             : IsMissing(volume) ? VolumeCopyDto.Missing
             : UsersOf(volume).Any() ? VolumeCopyDto.InUse
@@ -71,6 +74,7 @@ internal sealed class VolumeView(StateSnapshot state)
         UsedBy = NamesOf(UsersOf(volume)),
         FailsOver = NamesOf(UsersOf(volume).Where(
             task => task.OnlyNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
+        Operation = volume.Hold?.Reason,
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
     };
