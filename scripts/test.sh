@@ -80,7 +80,7 @@ run() { # run LANE [WORKERS]: without workers, fixtures run one at a time
 run_unit() { DOTNET_gcServer=0 DOTNET_ThreadPool_ForceMinWorkerThreads=10 run unit $(($(nproc) + 1)); }
 
 install_prerequisites() {
-  local packages=(docker.io pebble iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
+  local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
     prometheus chromium openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap)

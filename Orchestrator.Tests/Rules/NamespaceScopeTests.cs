@@ -23,6 +23,8 @@ public sealed class NamespaceScopeTests
         ["Networks/NetworkWrites.cs"] = "checks whether other namespaces use a network, and names none",
         ["Services/ServiceWrites.cs"] = "plans against all tasks, and reports the caller's service",
         ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
+        ["VolumeBackups/BackupLoop.cs"] = "the leader's loop, which serves no request",
+        ["VolumeBackups/BackupWorker.cs"] = "part of the leader's loop",
         ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
     };
 

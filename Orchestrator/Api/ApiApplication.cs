@@ -31,6 +31,7 @@ using Orchestrator.Api.Tasks;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Api.Users;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Api.Webhooks;
 using Orchestrator.Security.Access;
@@ -94,6 +95,7 @@ public static class ApiApplication
         new FileVersionEndpoints(context, FileKind.Secret).Map(app);
         new FileVersionEndpoints(context, FileKind.Config).Map(app);
         new VolumeEndpoints(context).Map(app);
+        new BackupEndpoints(context).Map(app);
         new RouteEndpoints(context).Map(app);
         new ExplainEndpoints(context).Map(app);
         new RevisionEndpoints(context).Map(app);

@@ -5,6 +5,7 @@ using Orchestrator.Api.Access;
 using Orchestrator.Api.Images;
 using Orchestrator.Certificates;
 using Orchestrator.Api.Traffic;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
@@ -78,6 +79,10 @@ internal sealed class LeaderLoops
             _store, _proposer, _context.Time, _context.Ids, _context.Logging.CreateLogger<CaExpiryLoop>()).RunAsync);
         loops.Start("canaries", new CanaryLoop(
             _store, _proposer, streams, _context.Time, _context.Logging.CreateLogger<CanaryLoop>()).RunAsync);
+        var self = new NodeId(_node.Status.Membership.Find(_node.Status.Self)?.Node ?? "");
+        loops.Start("backups", new BackupLoop(
+            new BackupContext(_store, _proposer, streams, _context.Time, _context.Ids, self),
+            _context.Logging.CreateLogger<BackupLoop>()).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);

@@ -124,9 +124,10 @@ internal static class StoredKinds
     public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume move", Formats.Pods);
 
     public static readonly StoredKind<BackupPolicy> BackupPolicies =
-        new(Table.BackupPolicies, "backup policy", Formats.Pods);
+        new(Table.BackupPolicies, "backup-policy", Formats.Pods) { Events = BackupEvents.Policies };
 
-    public static readonly StoredKind<BackupRun> BackupRuns = new(Table.BackupRuns, "backup run", Formats.Pods);
+    public static readonly StoredKind<BackupRun> BackupRuns =
+        new(Table.BackupRuns, "backup", Formats.Pods) { Events = BackupEvents.Runs };
 
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =

@@ -45,7 +45,7 @@ internal static class DocumentedRoutes
         .. Services(), .. Placement(), .. Volumes(), .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
         .. AccessRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
-        .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows,
+        .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows, .. BackupRoutes.Rows,
     ];
 
     private static RouteRow[] Services() =>

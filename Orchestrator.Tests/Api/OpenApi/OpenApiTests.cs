@@ -123,6 +123,11 @@ public sealed class OpenApiTests
             Change.Create(new ServiceNameRecord { Id = "name1", Spec = new() { Name = "web", DnsName = "web", Network = new("net1") } }),
             Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));
+        var backups = new BackupSettings { Repository = new() { Location = "/backups", PasswordSecret = "web" } };
+        foreach (var volume in (string[])["web", ""])
+            await _host.ApplyAsync(
+                Change.Create(new BackupPolicy { Volume = volume, Settings = backups }),
+                Change.Create(new BackupRun { Id = $"run-{volume}", Volume = volume, Settings = backups }));
         await _host.PostAsync("/services/create", """
             {"Name":"web","Labels":{"com.docker.stack.namespace":"web","swarmnet.domain":"web.test"},"Mode":{"Replicated":{"Replicas":2}},
              "TaskTemplate":{"ContainerSpec":{"Image":"app:1"}}}

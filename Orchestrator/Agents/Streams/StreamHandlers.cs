@@ -1,3 +1,4 @@
+using Orchestrator.Agents.Backups;
 using Orchestrator.Agents.Images;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -12,6 +13,8 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
 {
     private readonly TaskLogReader _reader = new(agent, runners);
     private readonly TaskAccessHandlers _access = new(agent, runners);
+    private readonly ResticAgent _restic =
+        new(agent.Runtime as IVolumeRuntime, agent.Options.DataDirectory, agent.Clock);
 
     public StreamHandler? For(StreamRequest request) => request switch
     {
@@ -22,6 +25,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             (stream, ct) => EngineRelay.RunAsync(docker.Client, stream, ct),
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
+        ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
         AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>
         {
             foreach (var entry in await log.SearchAsync(query, ct))

@@ -14,6 +14,9 @@ public sealed record ClusterVolumeDto
 
     /// <summary>The move in progress, or else the latest one of the past day.</summary>
     public VolumeMoveDto? Move { get; set; }
+
+    /// <summary>Absent without a backup policy.</summary>
+    public BackupStatusDto? Backup { get; set; }
 }
 
 public sealed record VolumeMoveDto

@@ -3,6 +3,7 @@ using Orchestrator.Allocation;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
@@ -53,6 +54,7 @@ internal static class TaskFileWrites
         manager.UntilAcceptedAsync(state =>
         {
             var file = kind.Find(state, name);
+            RepositorySecrets.RequireUnused(state, file);
             TaskFile[] all = [.. FileVersions.Of(state, file)];
             string[] users =
             [

@@ -5,6 +5,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Volumes.Moves;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -79,7 +80,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var state = RequireManager(http).State;
         var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
-        IReadOnlyList<ClusterVolumeDto> list = [.. new VolumeView(state).Describe(volumes)];
+        IReadOnlyList<ClusterVolumeDto> list = [.. WithBackups(state, new VolumeView(state).Describe(volumes))];
         return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
     }
 
@@ -89,7 +90,13 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var (state, name) = (manager.State, EngineNameOf(http, manager));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
             .FirstOrDefault() ?? throw VolumeView.NotFound(name);
-        return Respond.JsonAsync(http, volume, VolumeJson.Wire.ClusterVolumeDto);
+        return Respond.JsonAsync(http, WithBackups(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
+    }
+
+    private IEnumerable<ClusterVolumeDto> WithBackups(StateSnapshot state, IEnumerable<ClusterVolumeDto> volumes)
+    {
+        var (backups, now) = (new BackupCatalog(state), context.Time.GetUtcNow());
+        return volumes.Select(volume => volume with { Backup = backups.StatusOf(state.Scope ?? "", volume.Name, now) });
     }
 
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)

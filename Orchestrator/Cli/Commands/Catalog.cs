@@ -18,6 +18,7 @@ using Orchestrator.Cli.Commands.Swarm;
 using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Commands.Tokens;
 using Orchestrator.Cli.Commands.Traffic;
+using Orchestrator.Cli.Commands.VolumeBackups;
 using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Commands.Webhooks;
 using Orchestrator.Cli.Completion;
@@ -141,6 +142,9 @@ internal static class Catalog
                 [
                     new("ls", "List volumes and their nodes") { Aliases = ["list"], Build = VolumeListing.BuildList },
                     new("inspect", "Show the details of volumes") { Build = VolumeListing.BuildInspect },
+                    new("backup", "Back up a volume, or set its backup policy") { Build = VolumeBackupCommand.Build },
+                    new("snapshots", "List the backups of a volume") { Build = SnapshotCommands.BuildList },
+                    new("restore", "Restore a volume from a backup") { Build = SnapshotCommands.BuildRestore },
                     new("reset", "Start on an empty volume or another copy") { Build = VolumeChanges.BuildReset },
                     new("rm", "Delete volumes") { Aliases = ["remove"], Build = VolumeChanges.BuildRemove },
                 ],

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.VolumeBackups;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands.Volumes;
@@ -33,23 +34,26 @@ internal static class VolumeListing
     {
         var volumes = (await run.Api.ListVolumesAsync(run.Text("--node"), ct))
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
+        var shown = volumes.Exists(volume => volume.Backup is not null) ? [.. Shown, "LastBackup"] : Shown;
         if (run.IsOn("--quiet"))
             volumes.ForEach(volume => run.Out.WriteLine(volume.Name));
         else
-            new ListView<Row>(Columns(run.Now), Shown).Write(
-                run.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume.Name, copy))],
+            new ListView<Row>(Columns(run.Now), shown).Write(
+                run.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
                 run.Text("--format"));
         return ExitCode.Ok;
     }
 
     private static Column<Row>[] Columns(DateTimeOffset now) =>
     [
-        new("Name", "NAME", row => row.Name),
+        new("Name", "NAME", row => row.Volume.Name),
         new("Node", "NODE", row => row.Copy.Node),
         new("NodeState", "NODE STATE", row => row.Copy.NodeState),
         new("State", "STATE", row => row.Copy.State + (row.Copy.Operation is { } text ? $" ({text})" : "")),
         new("UsedBy", "USED BY", row => string.Join(", ", row.Copy.UsedBy)),
         new("EngineName", "DOCKER VOLUME", row => row.Copy.EngineName),
+        new("LastBackup", "LAST BACKUP",
+            row => row.Copy == row.Volume.Copies[0] ? BackupReport.Summary(row.Volume.Backup, now) : ""),
         new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now)),
     ];
 
@@ -58,6 +62,7 @@ internal static class VolumeListing
         var text = new PrettyText(run.Out);
         text.Line("Name", volume.Name);
         text.Line("Move", volume.Move is { } move ? MoveWatcher.StateOf(move) : null);
+        text.Line("Last backup", BackupReport.Summary(volume.Backup, run.Now));
         foreach (var copy in volume.Copies)
         {
             text.Line("Node", $"{copy.Node} ({copy.NodeState})");
@@ -71,5 +76,5 @@ internal static class VolumeListing
         }
     }
 
-    private sealed record Row(string Name, VolumeCopyDto Copy);
+    private sealed record Row(ClusterVolumeDto Volume, VolumeCopyDto Copy);
 }
