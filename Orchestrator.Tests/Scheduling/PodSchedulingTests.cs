@@ -79,6 +79,19 @@ public sealed class PodSchedulingTests
     }
 
     [Test]
+    public void A_mount_waits_for_a_process_node_that_has_volumes()
+    {
+        _plane.ChangeNode("one", node => node with { Description = node.Description with { Runtime = NodeDescription.ProcessRuntime } });
+        SetAbilities(AgentAbilities.Teams);
+        var id = _plane.AddService("app", 1, spec => spec with { Template = spec.Template.MapContainers(main => main with { Mounts = [Data] }) });
+        _plane.Converge();
+        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
+        SetAbilities(Older);
+        _plane.Converge();
+        Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
+    }
+
+    [Test]
     public void A_privileged_sidecar_waits_for_a_node_that_allows_it()
     {
         var id = Add(Log with { Options = StringMap.Empty.Add("swarmnet.privileged", "true") });

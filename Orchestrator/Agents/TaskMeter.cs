@@ -47,7 +47,7 @@ internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
     {
         try
         {
-            return await PodUsage.ReadAsync(agent.Runtime, task.ContainerId, task.Status.Containers, ct);
+            return await PodUsage.ReadAsync(agent.Runtime, task, ct);
         }
         catch (RuntimeException)
         {

@@ -282,6 +282,9 @@ internal static class NodeFilters
             ? feature
         : !Can(AgentAbilities.Pods, group, candidate)
             && ContainerUser.HasOnlyGroup(group.Request.Spec.Template.Container.User) ? "a group without a user"
+        : candidate.Node.Description is { Runtime: NodeDescription.ProcessRuntime } node
+            && !node.Abilities.HasFlag(AgentAbilities.Volumes) && group.Request.Spec.Template.HasMounts()
+            ? "mounts for process tasks"
         : !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"

@@ -137,15 +137,17 @@ internal sealed class SchedulingRequest
         get
         {
             var placement = Spec.Template.Placement;
+            var hasMounts = Spec.Template.HasMounts();
             var isPlain = Constraints.IsEmpty && Wishes.IsEmpty && placement is null or { Spread.IsEmpty: true };
             isPlain = isPlain && Platforms.IsEmpty && Plugins.IsEmpty && Generic.IsEmpty && !NamesNetworks
-                && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None;
+                && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None && !hasMounts;
             var rest = isPlain ? "" : Joined(
                 Constraints.Select(constraint => constraint?.Text ?? ""), Wishes.Select(wish => wish.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"], [$"{(int)Needs}/{(int)Restrictions}"]);
+                Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"],
+                [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}"]);
             return new PoolKey(Strategy, NanoCpus, MemoryBytes, rest);
         }
     }

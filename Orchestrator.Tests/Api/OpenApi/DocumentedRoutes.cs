@@ -90,6 +90,8 @@ internal static class DocumentedRoutes
                 new("until", "Only lines up to this Unix time, in seconds.", "number"),
                 new("tail", "Number of lines from the end of each task's log, or `all` (default)."),
                 new("task", "Only tasks with this slot, ID prefix or node."),
+                new("container", "Only this container of each task. Default: the main container."),
+                new("all-containers", "All containers of each task.", "boolean"),
                 new("grep", "Only lines that contain this text."),
                 new("regex", "Only lines that match this regular expression."),
             ],
@@ -294,6 +296,10 @@ internal static class DocumentedRoutes
         {
             Description = "`Severity` is `ok`, `warn` or `error`.",
             Response = RouteBody.Of(WireJson.Default.IReadOnlyListFindingDto),
+        },
+        new("GET /swarmnet/v1/features", "getFeatures", "Get the features that an older daemon would ignore")
+        {
+            Response = RouteBody.Of(FeatureJson.Wire.FeaturesDto),
         },
         new("GET /swarmnet/v1/log-level", "getLogLevel", "Get this daemon's log level")
         {

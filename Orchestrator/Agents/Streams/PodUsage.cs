@@ -9,15 +9,14 @@ internal static class PodUsage
     /// <exception cref="RuntimeException">the main container cannot be measured</exception>
     public static async Task<ContainerStats> ReadAsync(IContainerRuntime runtime, TaskRecord task, CancellationToken ct)
     {
-        var total = await ReadAsync(runtime, task.ContainerId, task.Status.Containers, ct);
+        var total = await SumAsync(runtime, task.ContainerId, task.Status.Containers, ct);
         // An engine reports network counters only for the container that owns the network.
         return total.Network is null && task.Pod?.Find(PodRole.Pause) is { ContainerId: [_, ..] pause }
             ? total with { Network = (await runtime.StatsAsync(pause, ct)).Network }
             : total;
     }
 
-    /// <exception cref="RuntimeException">the main container cannot be measured</exception>
-    public static async Task<ContainerStats> ReadAsync(
+    private static async Task<ContainerStats> SumAsync(
         IContainerRuntime runtime, string main, ImmutableArray<PodContainerStatus> members, CancellationToken ct)
     {
         var total = await runtime.StatsAsync(main, ct);

@@ -32,7 +32,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
                 _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
             else
                 throw ApiException.Conflict($"volume {_shown} is on node {copy.Hostname}, which cannot remove volumes: "
-                    + "it needs this version of swarmnet and the Docker runtime");
+                    + "it needs this version of swarmnet");
         return _draft.Changes;
     }
 
