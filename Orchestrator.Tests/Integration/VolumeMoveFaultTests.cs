@@ -50,7 +50,10 @@ internal sealed class VolumeMoveFaultTests
         Assert.That((string?)move["Phase"], Is.EqualTo("completed"));
         await _database.AssertNoRowIsLostAsync(target);
         foreach (var host in Hosts)
+        {
             await _cluster.Daemon(host).WaitReachableAsync(Hosts.Length);
+            await _cluster.WaitNodeAsync(host, "ready");
+        }
         await _database.RunAsync("volume", "rm", "--stale", "data");
     }
 

@@ -1,5 +1,3 @@
-using Orchestrator.Tests.Builders;
-
 namespace Orchestrator.Tests.Integration;
 
 [Category("Lab"), NonParallelizable]

@@ -1,7 +1,8 @@
 using System.IO.MemoryMappedFiles;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Runtime.TreeSync;
-using Orchestrator.Tests.Builders;
+using Orchestrator.Tests.Consensus;
+using Orchestrator.Tests.Integration;
 
 namespace Orchestrator.Tests.Volumes;
 
@@ -16,7 +17,7 @@ public sealed class TreeSyncTests
     private static readonly byte[] Acl = Convert.FromHexString(
         "02000000" + "01000700ffffffff" + "02000400d2040000" + "04000400ffffffff" + "10000400ffffffff" + "20000000ffffffff");
 
-    private  _folder = null!;
+    private TemporaryDirectory _folder = null!;
     private byte[] _index = [];
 
     private string Source => _folder.Child("source");

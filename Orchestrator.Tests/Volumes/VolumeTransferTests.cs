@@ -8,13 +8,14 @@ using Orchestrator.Model;
 using Orchestrator.Runtime;
 using Orchestrator.Serialization;
 using Orchestrator.Tests.Builders;
+using Orchestrator.Tests.Consensus;
 
 namespace Orchestrator.Tests.Volumes;
 
 /// <summary>The manager's relay between the handlers of two agents, whose volumes are directories.</summary>
 public sealed class VolumeTransferTests
 {
-    private  _folder = null!;
+    private TemporaryDirectory _folder = null!;
     private DirectoryNodes _nodes = null!;
 
     [SetUp]

@@ -7,14 +7,12 @@ public interface IVolumeRuntime
 {
     /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>
     /// <exception cref="RuntimeException">Rejected: the daemon cannot reach the data as a directory</exception>
-    Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
-        throw new NotImplementedException();
+    Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct);
 
     /// <summary>Creates an empty local volume with the id as its label, unless it exists with that id.</summary>
     /// <returns>the host directory for its data</returns>
     /// <exception cref="RuntimeException">Rejected: another volume has the name</exception>
-    Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
-        throw new NotImplementedException();
+    Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct);
 
     /// <summary>The name of a running container that mounts the volume, even one that is no task; null if none does.
     /// </summary>

@@ -15,8 +15,8 @@ internal sealed class VolumeMoveLoop(
 {
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>While tasks are stopping, each delay adds to their downtime.</summary>
-    private static readonly TimeSpan StoppingInterval = TimeSpan.FromMilliseconds(20);
+    /// <summary>While tasks are down, each delay counts.</summary>
+    private static readonly TimeSpan DowntimeInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _stepEnded = new(clock);
@@ -32,11 +32,9 @@ internal sealed class VolumeMoveLoop(
                 var active = MoveRequests.AllIn(store.Current).Where(move => !move.IsOver).ToList();
                 if (active.Count == 0 && !hasActed)
                     await store.WatchAsync(state.Index, ct).FirstAsync(ct);
-                await _stepEnded.WaitAsync(
-                    hasActed || active.Exists(move => move.Phase == VolumeMovePhase.Stopping)
-                        ? StoppingInterval
-                        : IdleInterval,
-                    ct);
+                var isUrgent = active.Exists(
+                    move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting);
+                await _stepEnded.WaitAsync(hasActed || isUrgent ? DowntimeInterval : IdleInterval, ct);
             }
         }
         finally
