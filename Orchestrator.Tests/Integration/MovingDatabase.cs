@@ -12,7 +12,7 @@ internal sealed class MovingDatabase(LabCluster cluster)
     private const string Writer = """
         while sleep 0.1; do
           id=$(cat /proc/sys/kernel/random/uuid)
-          timeout 2 psql -q -h db -U postgres -c "CREATE TABLE IF NOT EXISTS writes (id uuid PRIMARY KEY); INSERT INTO writes VALUES ('$id')" &&
+          timeout 5 psql -q -h db -U postgres -c "CREATE TABLE IF NOT EXISTS writes (id uuid PRIMARY KEY); INSERT INTO writes VALUES ('$id')" &&
             echo "$id" >>/ledger/acknowledged
         done
         """;
@@ -28,12 +28,15 @@ internal sealed class MovingDatabase(LabCluster cluster)
     {
         var images = (await Programs.RunAsync($"{Programs.RepositoryRoot}/scripts/lab-cache", "images")).Succeeded();
         await Task.WhenAll(Hosts.Select(host => cluster.Lab.DockerAsync(host, "load", "-qi", images)));
+        var password = $"{cluster.Lab.Directory}/password";
+        await File.WriteAllTextAsync(password, "test");
         await File.WriteAllTextAsync(Ledger, "");
         await RunAsync("network", "create", "-d", "overlay", "back");
         string[] create = ["service", "create", "-d", "--no-resolve-image", "--pull", "never", "--network", "back"];
         await RunAsync(
         [
-            .. create, "--name", "db", "-e", "POSTGRES_PASSWORD=test", "--stop-grace-period", "1m",
+            .. create, "--name", "db", "-e", "POSTGRES_PASSWORD_FILE=/password", "--stop-grace-period", "1m",
+            "--mount", $"type=bind,source={password},target=/password,readonly",
             "--mount", "source=data,target=/var/lib/postgresql/data", "postgres:17",
         ]);
         await RunAsync(
