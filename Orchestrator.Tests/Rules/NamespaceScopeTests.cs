@@ -25,6 +25,8 @@ public sealed class NamespaceScopeTests
         ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
         ["VolumeBackups/BackupLoop.cs"] = "the leader's loop, which serves no request",
         ["VolumeBackups/BackupWorker.cs"] = "part of the leader's loop",
+        ["Volumes/Moves/MoveGroup.cs"] = "tries a move against all tasks, and reports only the volume's own",
+        ["Volumes/VolumeEndpoints.cs"] = "lists a drain's moves of all namespaces only for callers who may drain",
         ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
     };
 

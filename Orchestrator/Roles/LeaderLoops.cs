@@ -6,6 +6,7 @@ using Orchestrator.Api.Images;
 using Orchestrator.Certificates;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Api.VolumeBackups;
+using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
@@ -87,6 +88,8 @@ internal sealed class LeaderLoops
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);
         loops.Start("certificates", Certificates().RunAsync);
+        loops.Start("volume moves",
+            new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids).RunAsync);
         loops.Start("images", new ImageLoop(
             _store, _fenced, streams, _context.Time, _context.Logging.CreateLogger<ImageLoop>()).RunAsync);
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)

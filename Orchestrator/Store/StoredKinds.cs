@@ -54,6 +54,7 @@ internal static class StoredKinds
 
     public static readonly StoredKind<Volume> Volumes = new(Table.Volumes, "volume", Formats.Volumes)
     {
+        FieldFormat = Formats.OfVolume,
         Events = EventRules.Volumes,
     };
 
@@ -121,7 +122,10 @@ internal static class StoredKinds
         Events = EventRules.Lifecycle<ServiceNameRecord>(name => name.Spec.Name),
     };
 
-    public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume move", Formats.Pods);
+    public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume-move", Formats.Pods)
+    {
+        Events = VolumeMoveEvents.Rule,
+    };
 
     public static readonly StoredKind<BackupPolicy> BackupPolicies =
         new(Table.BackupPolicies, "backup-policy", Formats.Pods) { Events = BackupEvents.Policies };

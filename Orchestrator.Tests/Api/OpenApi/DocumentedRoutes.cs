@@ -42,7 +42,7 @@ internal static class DocumentedRoutes
 
     public static RouteRow[] Own { get; } =
     [
-        .. Services(), .. Placement(), .. Volumes(), .. Versions("secret", "Secret"), .. Versions("config", "Config"),
+        .. Services(), .. Placement(), .. Volumes(), .. VolumeMoveRoutes.Rows, .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
         .. AccessRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
         .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows, .. BackupRoutes.Rows,

@@ -1,5 +1,6 @@
 using Orchestrator.Agents.Backups;
 using Orchestrator.Agents.Images;
+using Orchestrator.Agents.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
@@ -15,6 +16,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
     private readonly TaskAccessHandlers _access = new(agent, runners);
     private readonly ResticAgent _restic =
         new(agent.Runtime as IVolumeRuntime, agent.Options.DataDirectory, agent.Clock);
+    private readonly VolumeTransferAgent _transfers = VolumeTransferAgent.Of(agent);
 
     public StreamHandler? For(StreamRequest request) => request switch
     {
@@ -26,6 +28,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
         ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
+        VolumeTransferStreamRequest transfer => _transfers.For(transfer),
         AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>
         {
             foreach (var entry in await log.SearchAsync(query, ct))

@@ -66,6 +66,7 @@ internal sealed class AuditTarget(Action<AuditTarget> record)
         ServiceNameRecord name => name.Spec.Name,
         TaskFile file => file.Name,
         Volume volume => volume.Name,
+        VolumeMove move => move.Volumes.FirstOrDefault(),
         Node node => node.Description.Hostname,
         ServiceAccount account => account.Name,
         User or Hook or StandaloneContainer => value.UniqueName,

@@ -15,6 +15,7 @@ public static class LabelNames
 
     // Of a node.
     public const string DrainDeadline = "swarmnet.drain-deadline";
+    public const string MoveVolumes = "swarmnet.move-volumes";
     public const string Slots = "swarmnet.slots";
 
     // In answers of the API only: among the engine's labels of a node, and the labels of a task.
@@ -72,7 +73,7 @@ public static class LabelNames
 
     public static ImmutableArray<string> OfCluster { get; } = [DownAfter, Overcommit, RescheduleAfter, SuspectAfter];
 
-    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, Slots];
+    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, Slots];
 
     /// <summary>Set by swarmnet itself. Tools copy them into specs, which causes no warning.</summary>
     public static ImmutableArray<string> Generated { get; } =

@@ -238,6 +238,15 @@ public sealed class DockerRuntime(
     public Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct) =>
         _volumes.RemoveAsync(volume, RemoveAsync, ct);
 
+    public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.LocateAsync(volume, ct);
+
+    public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.CreateAsync(volume, ct);
+
+    public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
+        _volumes.FindUserAsync(volume, ct);
+
     public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
 
     public ValueTask DisposeAsync()
