@@ -66,7 +66,9 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         var option = Find(name) ?? throw Unknown(name);
         if (equals >= 0)
             return Take(option, word[(equals + 1)..], i);
-        return IsSwitch(option) ? Take(option, "true", i) : Take(option, ValueAfter(words, i, name), i + 1);
+        return IsSwitch(option) || option.Arity.Equals(ArgumentArity.ZeroOrOne)
+            ? Take(option, "true", i)
+            : Take(option, ValueAfter(words, i, name), i + 1);
     }
 
     /// <summary>One dash: letters of switches, the last of which may be a flag with its value.</summary>
@@ -76,10 +78,15 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         for (var at = 1; at < word.Length; at++)
         {
             var name = "-" + word[at];
+            var rest = word[(at + 1)..];
+            if (Globals is not null && GlobalOptions.MayFollowCommand(name) && Find(name) is null)
+            {
+                Globals = Globals.With(name, rest.Length == 0 ? ValueAfter(words, i, name) : rest.TrimStart('='));
+                return rest.Length == 0 ? i + 1 : i;
+            }
             if (Find(name) is not { } option)
                 return name == "-h" ? RequestHelp(i) // the rest of the word may be a secret, as in -pPASSWORD
                     : throw Unknown(at == 1 ? name : $"{name} in {word[..(at + 1)]}", name);
-            var rest = word[(at + 1)..];
             if (rest.StartsWith('='))
                 return Take(option, rest[1..], i);
             if (!IsSwitch(option))

@@ -68,6 +68,9 @@ public sealed record CliContext
 
     internal Func<string, bool> PathExists { get; private init; } = _ => false;
 
+    /// <summary>The names of a folder's entries; null if the path is not a folder.</summary>
+    internal Func<string, IReadOnlyList<string>?> ListFolder { get; init; } = _ => null;
+
     internal Action<string> CreateFolder { get; private init; } = _ =>
         throw new UnauthorizedAccessException(
             "this command has no access to the host's files; check that the directory exists");
@@ -158,6 +161,9 @@ public sealed record CliContext
         CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
         OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
+        ListFolder = path => Directory.Exists(path)
+            ? [.. Directory.EnumerateFileSystemEntries(path).Select(entry => Path.GetFileName(entry))]
+            : null,
         CreateFolder = path => Directory.CreateDirectory(path),
     };
 

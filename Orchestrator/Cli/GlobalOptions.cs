@@ -33,7 +33,7 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
         + (Namespace is null ? "" : $" --namespace {Namespace}");
 
     /// <summary>Whether the flag may also follow a command that has no flag of that name.</summary>
-    public static bool MayFollowCommand(string name) => name is "--namespace" or "--context";
+    public static bool MayFollowCommand(string name) => name is "--namespace" or "-n" or "--context";
 
     public static GlobalOptions Read(IReadOnlyList<string> words)
     {
@@ -55,7 +55,7 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 
     public GlobalOptions With(string flag, string value) => flag switch
     {
-        "--namespace" => this with { Namespace = value },
+        "--namespace" or "-n" => this with { Namespace = value },
         "--context" => this with { Context = value },
         _ => this with { Host = value },
     };

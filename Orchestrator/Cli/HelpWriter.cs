@@ -68,7 +68,7 @@ internal static class HelpWriter
             + $"(default: {Client.ApiAddress.Variable} if set, otherwise {Client.ApiAddress.Default})"),
         new("    --context name", "Cluster to connect to, or several as a,b; may also follow the command\n"
             + $"(default: {Contexts.AddressSelection.ContextVariable} if set, otherwise the current context)"),
-        new("    --namespace name", "Namespace of services, stacks, networks, volumes, secrets and configs; may also\n"
+        new("-n, --namespace name", "Namespace of services, stacks, networks, volumes, secrets and configs; may also\n"
             + $"follow the command (default: {GlobalOptions.NamespaceVariable}, or that of the context or credential)"),
         new("-v, --version", "Print the client and daemon versions"),
     ];

@@ -12,8 +12,10 @@ namespace Orchestrator.Cli;
 internal sealed class Invocation(CliCommand command, ParseResult parsed, CliContext context, GlobalOptions globals)
     : IDisposable
 {
+    private readonly Dictionary<string, Invocation> _namespaces = new(StringComparer.Ordinal);
     private ApiClient? _client;
     private ApiAddress? _address;
+    private bool _sharesTransport;
 
     public CliContext Context => context;
 
@@ -34,6 +36,18 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     /// <summary>Opened at the first use.</summary>
     public ApiClient Api => _client ??= new ApiClient(Address, context.Clock);
+
+    /// <summary>The same command in another namespace. It is disposed with this one.</summary>
+    public Invocation In(string space)
+    {
+        if (!_namespaces.TryGetValue(space, out var other))
+            _namespaces[space] = other = new Invocation(command, parsed, context, globals with { Namespace = space })
+            {
+                _address = Address with { Namespace = GlobalOptions.CheckNamespace(space, InCommand) },
+                _sharesTransport = true,
+            };
+        return other;
+    }
 
     public IReadOnlyList<string> Arguments => parsed.GetValue<string[]>(CliCommand.ArgumentsName) ?? [];
 
@@ -109,7 +123,10 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public void Dispose()
     {
+        foreach (var other in _namespaces.Values)
+            other.Dispose();
         _client?.Dispose();
-        _address?.Transport?.Dispose();
+        if (!_sharesTransport)
+            _address?.Transport?.Dispose();
     }
 }

@@ -19,6 +19,8 @@ public sealed record StackPlan
 
     public ImmutableArray<PlannedServiceName> ServiceNames { get; init; } = [];
 
+    public bool IsFromManifests { get; init; }
+
     /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
     public ImmutableArray<string> LocalFolders { get; init; } = [];
 

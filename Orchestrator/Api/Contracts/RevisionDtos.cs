@@ -25,6 +25,9 @@ public sealed record RevisionDto
 
     /// <summary>Against the revision before it; absent for the oldest one that is kept.</summary>
     public IReadOnlyList<SpecChangeDto>? Changes { get; set; }
+
+    /// <summary>Only for the revision whose number the request gives in <c>spec</c>.</summary>
+    public ServiceSpecDto? Spec { get; set; }
 }
 
 /// <summary>One difference between two specifications.</summary>

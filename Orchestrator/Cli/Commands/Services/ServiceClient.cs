@@ -71,6 +71,17 @@ internal static class ServiceClient
         this ApiClient api, string id, CancellationToken ct) =>
         api.GetAsync(ApiQuery.Path(Extensions, id, "/revisions"), () => WireJson.Default.IReadOnlyListRevisionDto, ct);
 
+    /// <returns>null if the revision is not stored, or the server is older</returns>
+    public static async Task<ServiceSpecDto?> GetRevisionSpecAsync(
+        this ApiClient api, string id, ulong revision, CancellationToken ct) => (await api.GetAsync(
+            ApiQuery.With(ApiQuery.Path(Extensions, id, "/revisions"), ("spec", Invariantly.Text(revision))),
+            () => WireJson.Default.IReadOnlyListRevisionDto, ct)).FirstOrDefault(one => one.Number == revision)?.Spec;
+
+    public static JsonNode? ToJson(ServiceSpecDto spec) =>
+        JsonSerializer.SerializeToNode(spec, WireJson.Default.ServiceSpecDto);
+
+    public static ServiceSpecDto SpecFrom(JsonNode json) => json.Deserialize(WireJson.Default.ServiceSpecDto)!;
+
     public static JsonNode? ToJson(IReadOnlyList<RevisionDto> value) =>
         JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListRevisionDto);
 

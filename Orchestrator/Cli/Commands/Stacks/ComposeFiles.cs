@@ -7,32 +7,35 @@ namespace Orchestrator.Cli.Commands.Stacks;
 /// <summary>Which Compose files a command reads, and how what is wrong with them is told.</summary>
 internal static class ComposeFiles
 {
+    public const string Profiles = "--profile";
+
     private const string Files = "--compose-file";
-    private const string Profiles = "--profile";
-    private const string Input = "-";
 
     /// <summary>Where none is named: the first of these that is there.</summary>
     private static readonly string[] Usual =
         ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 
     public static Option FileFlag => Flag.List(
-        Files, "Compose file, or - for standard input; later files override earlier ones "
-            + $"(default {Usual[0]} or another standard name)", "file", "-c");
+        Files, "Compose file, Kubernetes manifest, folder of manifests, or - for standard input; later Compose files "
+            + $"override earlier ones (default {Usual[0]} or another standard name)", "file", "-c");
 
     public static Option ProfileFlag => Flag.List(
         Profiles, "Enable the services of a Compose profile; '*' enables all profiles", "profile");
 
+    public static InputFiles Of(Invocation run) => new(run.Context, run.List(Files));
+
     /// <summary>Warnings are told, and all errors together thrown.</summary>
-    public static StackPlan Plan(Invocation run, string stack, bool builds = false)
+    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds)
     {
-        var plan = Read(run, () => StackPlanner.Plan(InputOf(run, stack, run.List(Profiles)) with { Builds = builds }));
+        var input = InputOf(files, stack) with { Profiles = [.. run.List(Profiles)], Builds = builds };
+        var plan = Read(run, () => StackPlanner.Plan(input), areManifests: false);
         Tell(run, plan.Warnings);
         return plan;
     }
 
     /// <inheritdoc cref="StackPlanner.Merge"/>
-    public static string Merge(Invocation run, bool variablesStay) =>
-        Read(run, () => StackPlanner.Merge(InputOf(run, stack: "", profiles: []), variablesStay));
+    public static string Merge(Invocation run, InputFiles files, bool variablesStay) =>
+        Read(run, () => StackPlanner.Merge(InputOf(files, stack: ""), variablesStay), areManifests: false);
 
     public static void Tell(Invocation run, IEnumerable<ComposeProblem> warnings)
     {
@@ -40,11 +43,14 @@ internal static class ComposeFiles
             run.Error.WriteLine(warning);
     }
 
-    public static CliException Refusal(int exitCode, IReadOnlyCollection<ComposeProblem> errors) => new(
-        exitCode, $"{DecisionText.Count(errors.Count, "error")} in the Compose files, so nothing was sent",
-        string.Join('\n', errors));
+    public static CliException Refusal(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
+        new(exitCode,
+            $"{DecisionText.Count(errors.Count, "error")} in the {(areManifests ? "manifests" : "Compose files")}, "
+                + "so nothing was sent",
+            string.Join('\n', errors));
 
-    private static T Read<T>(Invocation run, Func<T> read)
+    /// <summary>Turns the problems of the files into the command's warnings and error.</summary>
+    public static T Read<T>(Invocation run, Func<T> read, bool areManifests)
     {
         try
         {
@@ -53,64 +59,29 @@ internal static class ComposeFiles
         catch (ComposeException e)
         {
             Tell(run, e.Problems.Where(problem => !problem.IsError));
-            throw Refusal(ExitCode.Usage, [.. e.Problems.Where(problem => problem.IsError)]);
+            throw Refusal(ExitCode.Usage, [.. e.Problems.Where(problem => problem.IsError)], areManifests);
         }
     }
 
-    private static ComposeInput InputOf(Invocation run, string stack, IReadOnlyList<string> profiles)
-    {
-        var context = run.Context;
-        var named = run.List(Files);
-        var piped = Path.GetFullPath(Input, context.Folder);
-        var input = new Lazy<byte[]>(() => ReadInput(context));
-        return new ComposeInput
-        {
-            Name = stack,
-            Files = named.Count > 0 ? [.. named] : [FindUsual(context)],
-            Profiles = [.. profiles],
-            Folder = context.Folder,
-            Home = context.Variable("HOME") ?? "/",
-            Variable = context.Variable,
-            ReadFile = path => path == piped && named.Contains(Input) ? input.Value : ReadFile(context, path),
-        };
-    }
+    private static ComposeInput InputOf(InputFiles files, string stack) =>
+        files.ToInput(stack, files.Named.Count > 0 ? files.Named : [FindUsual(files)]);
 
-    private static string FindUsual(CliContext context) =>
-        Array.Find(Usual, name => IsThere(context, Path.Join(context.Folder, name)))
+    private static string FindUsual(InputFiles files) =>
+        Array.Find(Usual, name => IsThere(files, files.FullPath(name)))
             ?? throw CliException.Usage(
-                "no Compose file found", $"in {context.Folder}: {string.Join(", ", Usual)}",
+                "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", Usual)}",
                 $"Specify a file with {Files} FILE, or - for standard input");
 
     /// <summary>Also when it cannot be read: why is told when it has to be.</summary>
-    private static bool IsThere(CliContext context, string path)
+    private static bool IsThere(InputFiles files, string path)
     {
         try
         {
-            return ReadFile(context, path) is not null;
+            return files.Read(path) is not null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return true;
         }
-    }
-
-    private static byte[]? ReadFile(CliContext context, string path)
-    {
-        try
-        {
-            return context.ReadFile(path);
-        }
-        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
-        {
-            return null;
-        }
-    }
-
-    private static byte[] ReadInput(CliContext context)
-    {
-        using var input = context.OpenInput();
-        using var content = new MemoryStream();
-        input.CopyTo(content);
-        return content.ToArray();
     }
 }

@@ -14,25 +14,31 @@ internal static class FileIds
     public static ServiceSpecDto Fill(
         ServiceSpecDto spec, IReadOnlyDictionary<string, string> secrets, IReadOnlyDictionary<string, string> configs)
     {
-        var container = spec.TaskTemplate!.ContainerSpec!;
+        var task = spec.TaskTemplate!;
         return spec with
         {
-            TaskTemplate = spec.TaskTemplate with
+            TaskTemplate = task with
             {
-                ContainerSpec = container with
+                ContainerSpec = WithIds(task.ContainerSpec!),
+                Pod = task.Pod?.Containers is not { } others ? task.Pod : task.Pod with
                 {
-                    Secrets = container.Secrets is null ? null :
-                    [
-                        .. container.Secrets.Where(one => secrets.ContainsKey(one.SecretName!))
-                            .Select(one => one with { SecretId = secrets[one.SecretName!] }),
-                    ],
-                    Configs = container.Configs is null ? null :
-                    [
-                        .. container.Configs.Where(one => configs.ContainsKey(one.ConfigName!))
-                            .Select(one => one with { ConfigId = configs[one.ConfigName!] }),
-                    ],
+                    Containers = [.. others.Select(one => one with { ContainerSpec = WithIds(one.ContainerSpec!) })],
                 },
             },
+        };
+
+        ContainerSpecDto WithIds(ContainerSpecDto container) => container with
+        {
+            Secrets = container.Secrets is null ? null :
+            [
+                .. container.Secrets.Where(one => secrets.ContainsKey(one.SecretName!))
+                    .Select(one => one with { SecretId = secrets[one.SecretName!] }),
+            ],
+            Configs = container.Configs is null ? null :
+            [
+                .. container.Configs.Where(one => configs.ContainsKey(one.ConfigName!))
+                    .Select(one => one with { ConfigId = configs[one.ConfigName!] }),
+            ],
         };
     }
 }

@@ -10,12 +10,42 @@ internal static class StackConflicts
     public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
     [
         .. Networks(plan, state),
-        .. Missing("secret", plan.Secrets, state.Secrets),
-        .. Missing("config", plan.Configs, state.Configs),
+        .. Missing("secret", plan, plan.Secrets, state.Secrets),
+        .. Missing("config", plan, plan.Configs, state.Configs),
         .. OfOthers("secret", plan, plan.Secrets, steps.Secrets),
         .. OfOthers("config", plan, plan.Configs, steps.Configs),
         .. Services(plan, state),
+        .. Names(plan, steps),
     ];
+
+    /// <summary>One line for each secret or config that is to be removed although a service would still use it.
+    /// </summary>
+    public static IReadOnlyList<string> FilesInUse(StackState state, StackSteps steps)
+    {
+        var specs = steps.SpecsAfter(state).ToList();
+        return
+        [
+            .. InUse("secret", steps.RemovedSecrets, (spec, name) => spec.UsesSecret(name)),
+            .. InUse("config", steps.RemovedConfigs, (spec, name) => spec.ConfigNames().Contains(name)),
+        ];
+
+        IEnumerable<string> InUse(
+            string kind, IEnumerable<TaskFileDto> files, Func<ServiceSpecDto, string, bool> uses) =>
+            from file in files
+            let users = specs.Where(spec => uses(spec, file.Spec.Name!)).ToList()
+            where users.Count > 0
+            select $"{StackNames.OriginOf(file.Spec.Labels)}: {kind} {file.Spec.Name} is used by {Describe(users)}";
+    }
+
+    public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
+        .Select(spec => StackNames.OriginOf(spec.Labels) ?? $"service {spec.Name}").Order(StringComparer.Ordinal));
+
+    public static CliException StillNeeded(IEnumerable<string> reasons) => new(
+        ExitCode.Conflict, "objects that would be removed are still needed, so nothing was sent",
+        string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
+
+    public static ComposeProblem Error(PlannedService service, string text) =>
+        Error(service.Place, $"{StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}"}: {text}");
 
     /// <summary>The services that wait for one that does not change, or for each other.</summary>
     /// <param name="steps">with the managers' responses</param>
@@ -29,12 +59,12 @@ internal static class StackConflicts
             applied.Add(next.Name);
         return plan.Services.Zip(steps.Services, (planned, step) => (planned, step))
             .Where(pair => pair.step.InTheWay is not null && !applied.Contains(pair.step.Name))
-            .Select(pair => Error(pair.planned.Place, $"services.{pair.planned.Key}: {pair.step.InTheWay}"));
+            .Select(pair => Error(pair.planned, pair.step.InTheWay!));
     }
 
     private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
     {
-        foreach (var (name, request, place) in plan.Networks)
+        foreach (var (name, request, place) in plan.Networks.Where(network => !network.IsCommon))
         {
             var network = state.Networks.FirstOrDefault(one => one.Name == name)
                 ?? (request is null ? state.Networks.FirstOrDefault(one => one.Id == name) : null);
@@ -44,8 +74,8 @@ internal static class StackConflicts
             else if (request is null || network is null)
                 continue;
             else if (StackNames.Of(network.Labels) != plan.Name)
-                yield return Error(place, $"network {name} already exists and does not belong to this stack: set "
-                    + "external: true to use it, or choose another name");
+                yield return Error(place, $"network {name} already exists and does not belong to this stack: "
+                    + OtherName(plan));
             else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } other)
                 yield return new ComposeProblem(place, $"{other}: network {name} already exists with different "
                     + "settings, and networks cannot be changed. To recreate it, first run "
@@ -70,10 +100,13 @@ internal static class StackConflicts
     }
 
     private static IEnumerable<ComposeProblem> Missing(
-        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
+        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
         .Where(file => file.Request is null && there.All(one => one.Spec.Name != file.Name))
-        .Select(file => Error(file.Place, $"external {kind} {file.Name} does not exist: create it with "
-            + $"swarmnet {kind} create {file.Name} FILE, or replace external with file"));
+        .Select(file => Error(file.Place, plan.IsFromManifests
+            ? $"{kind} {file.Name} does not exist: add the {(kind == "secret" ? "Secret" : "ConfigMap")} that defines "
+                + $"it, or create it with swarmnet {kind} create {file.Name} FILE"
+            : $"external {kind} {file.Name} does not exist: create it with "
+                + $"swarmnet {kind} create {file.Name} FILE, or replace external with file"));
 
     /// <summary>Another content would go to the services of others, and removing the stack would take theirs away.
     /// </summary>
@@ -83,7 +116,24 @@ internal static class StackConflicts
         where pair.step is { Kind: FileStepKind.Replace, Before: { } before }
             && StackNames.Of(before.Spec.Labels) != plan.Name
         select Error(pair.file.Place, $"{kind} {pair.file.Name} already exists with different content and does not "
-            + "belong to this stack: set external: true to use it, or choose another name");
+            + $"belong to this stack: {OtherName(plan)}");
+
+    private static string OtherName(StackPlan plan) => plan.IsFromManifests
+        ? "remove it, or choose another name"
+        : "set external: true to use it, or choose another name";
+
+    private static IEnumerable<ComposeProblem> Names(StackPlan plan, StackSteps steps)
+    {
+        foreach (var (planned, step) in plan.ServiceNames.Zip(steps.Names))
+        {
+            var name = planned.Spec.Name;
+            if (ServiceNameRules.ProblemOf(planned.Spec) is { } problem)
+                yield return Error(planned.Place, $"service name {name}: {problem}");
+            else if (step.Before is { } before && StackNames.Of(before.Spec.Labels) != plan.Name)
+                yield return Error(planned.Place, $"service name {name} already exists and does not belong to this "
+                    + $"stack: choose another name, or remove the existing one with swarmnet service-name rm {name}");
+        }
+    }
 
     private static IEnumerable<ComposeProblem> Services(StackPlan plan, StackState state)
     {

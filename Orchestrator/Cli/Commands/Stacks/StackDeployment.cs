@@ -1,13 +1,15 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.ServiceNames;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Commands.Stacks;
 
 /// <summary>Sends what is to be changed, in the order and with the words of docker.</summary>
-internal sealed class StackDeployment(Invocation run, StackSteps steps)
+/// <param name="log">gets a line for each request</param>
+internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWriter log)
 {
     private IReadOnlyDictionary<string, string> _secrets = ImmutableDictionary<string, string>.Empty;
     private IReadOnlyDictionary<string, string> _configs = ImmutableDictionary<string, string>.Empty;
@@ -16,21 +18,45 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
     {
         foreach (var service in steps.Removed)
         {
-            run.Out.WriteLine($"Removing service {service.Spec.Name}");
+            log.WriteLine($"Removing service {service.Spec.Name}");
             await GuardAsync(service.Spec.Name!, () => run.Api.RemoveServiceAsync(service.Id, ct));
+        }
+        foreach (var name in steps.RemovedNames)
+        {
+            log.WriteLine($"Removing service name {name.Spec.Name}");
+            await GuardAsync(name.Spec.Name!, () => run.Api.RemoveServiceNameAsync(name.Id, ct));
         }
         foreach (var network in steps.Networks)
         {
-            run.Out.WriteLine($"Creating network {network.Name}");
+            log.WriteLine($"Creating network {network.Name}");
             await GuardAsync(network.Name!, () => CreateAsync(network, ct));
         }
         _secrets = await SendFilesAsync(TaskFileClient.Secret, steps.Secrets, ct);
         _configs = await SendFilesAsync(TaskFileClient.Config, steps.Configs, ct);
         await BindFolders.CreateAsync(run, steps.NewFolders, ct);
+        // Tasks resolve these names as soon as they start.
+        foreach (var (wanted, before) in steps.Names.Where(step => step.IsChange))
+        {
+            log.WriteLine($"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}");
+            await GuardAsync(wanted.Name!, () => before is null
+                ? run.Api.CreateServiceNameAsync(wanted, ct)
+                : run.Api.UpdateServiceNameAsync(before, wanted, ct));
+        }
         await SendServicesAsync(ct);
+        await RemoveFilesAsync(TaskFileClient.Secret, steps.RemovedSecrets, ct);
+        await RemoveFilesAsync(TaskFileClient.Config, steps.RemovedConfigs, ct);
     }
 
-    private static async Task GuardAsync(string name, Func<Task> send)
+    private async Task RemoveFilesAsync(ArgumentKind kind, ImmutableArray<TaskFileDto> files, CancellationToken ct)
+    {
+        foreach (var file in files)
+        {
+            log.WriteLine($"Removing {kind.Word} {file.Spec.Name}");
+            await GuardAsync(file.Spec.Name!, () => run.Api.RemoveFileAsync(kind, file.Id, ct));
+        }
+    }
+
+    public static async Task GuardAsync(string name, Func<Task> send)
     {
         try
         {
@@ -49,9 +75,16 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
 
     private async Task CreateAsync(NetworkCreateDto network, CancellationToken ct)
     {
-        var answer = await run.Api.CreateNetworkAsync(network, ct);
-        if (answer.Warning.Length > 0)
-            run.Error.WriteLine($"Warning: {answer.Warning}");
+        try
+        {
+            var answer = await run.Api.CreateNetworkAsync(network, ct);
+            if (answer.Warning.Length > 0)
+                run.Error.WriteLine($"Warning: {answer.Warning}");
+        }
+        catch (CliException e) when (e.Status == 409 && CommonNetworks.IsMarked(network.Labels))
+        {
+            // A concurrent deployment has created it.
+        }
     }
 
     /// <returns>the ids by name</returns>
@@ -61,8 +94,7 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
         var ids = new Dictionary<string, string>(FileIds.Before(files), StringComparer.Ordinal);
         foreach (var file in files.Where(file => file.Kind != FileStepKind.None))
         {
-            run.Out.WriteLine(
-                $"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}");
+            log.WriteLine($"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}");
             await GuardAsync(file.Name, async () => ids[file.Name] = await SendFileAsync(kind, file, ct));
         }
         return ids;
@@ -125,7 +157,7 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
         if (step.Before is null)
         {
             await ServiceUpdateCalls.CreateAsync(run, spec, step.RegistryAuth, ct);
-            run.Out.WriteLine($"Creating service {step.Name}");
+            log.WriteLine($"Creating service {step.Name}");
             return;
         }
         ServiceDto? service = step.Before with { Spec = spec };
@@ -134,14 +166,12 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps)
         if (service is null)
             return;
         await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, step.RegistryAuth, ct);
-        run.Out.WriteLine($"Updating service {step.Name} (id: {service.Id})");
+        log.WriteLine($"Updating service {step.Name} (id: {service.Id})");
     }
 
     private bool HasReplacedFiles(ServiceSpecDto spec)
     {
-        var container = spec.TaskTemplate!.ContainerSpec!;
-        var names = (container.Secrets ?? []).Select(one => one.SecretName)
-            .Concat((container.Configs ?? []).Select(one => one.ConfigName)).ToHashSet(StringComparer.Ordinal);
+        var names = spec.SecretNames().Concat(spec.ConfigNames()).ToHashSet(StringComparer.Ordinal);
         return steps.Secrets.Concat(steps.Configs)
             .Any(file => file.Kind == FileStepKind.Replace && names.Contains(file.Name));
     }

@@ -20,10 +20,18 @@ internal static class StackDifferences
         }
         foreach (var service in steps.Removed)
             output.WriteLine($"{Gone} service {service.Spec.Name}");
+        foreach (var name in steps.RemovedNames)
+            output.WriteLine($"{Gone} service name {name.Spec.Name}");
+        foreach (var secret in steps.RemovedSecrets)
+            output.WriteLine($"{Gone} secret {secret.Spec.Name}");
+        foreach (var config in steps.RemovedConfigs)
+            output.WriteLine($"{Gone} config {config.Spec.Name}");
         foreach (var network in steps.Networks)
             output.WriteLine($"{Come} network {network.Name}");
         Write(output, "secret", steps.Secrets);
         Write(output, "config", steps.Configs);
+        foreach (var step in steps.Names.Where(step => step.IsChange))
+            Write(output, step);
         foreach (var step in steps.Services.Where(step => step.IsChange))
         {
             Write(output, step);
@@ -41,6 +49,37 @@ internal static class StackDifferences
             else if (file.Kind != FileStepKind.None)
                 output.WriteLine($"{Changed} {kind} {file.Name}: "
                     + (file.Kind == FileStepKind.Label ? "labels changed" : "content changed"));
+    }
+
+    private static void Write(TextWriter output, ServiceNameStep step)
+    {
+        output.WriteLine($"{(step.Before is null ? Come : Changed)} service name {step.Wanted.Name}");
+        if (step.Before is null)
+            return;
+        foreach (var (before, after) in Fields(step.Before.Spec).Zip(Fields(step.Wanted)))
+            if (before.Text != after.Text)
+                output.WriteLine("    " + SpecChanges.Line(new SpecChangeDto
+                {
+                    Field = before.Name,
+                    Before = before.Text.Length > 0 ? before.Text : null,
+                    After = after.Text.Length > 0 ? after.Text : null,
+                }));
+    }
+
+    private static (string Name, string Text)[] Fields(ServiceNameSpecDto spec)
+    {
+        spec = ServiceNameRules.WithDefaults(spec);
+        var ports = spec.Ports!.Select(port => $"{port.Name} {port.Port}:{port.TargetPort}/{port.Protocol}".Trim());
+        return
+        [
+            (nameof(spec.DnsName), spec.DnsName!), (nameof(spec.Network), spec.Network!),
+            (nameof(spec.Labels), ShownWords.Labels(spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal))),
+            (nameof(spec.Services), string.Join(", ", spec.Services!)), (nameof(spec.Ports), string.Join(", ", ports)),
+            (nameof(spec.Headless), Word(spec.Headless)), (nameof(spec.PublishNotReady), Word(spec.PublishNotReady)),
+            (nameof(spec.BySource), Word(spec.BySource)), (nameof(spec.ExternalName), spec.ExternalName ?? ""),
+        ];
+
+        static string Word(bool isOn) => isOn ? "true" : "false";
     }
 
     private static void Write(TextWriter output, ServiceStep step)

@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Syntax;
+using Orchestrator.Manifests;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 
@@ -9,6 +10,9 @@ namespace Orchestrator.Cli.Commands.Stacks;
 /// <summary>A stack is nothing of its own: what has its name in a label belongs to it.</summary>
 internal static class StackNames
 {
+    /// <summary>The stack of everything that <c>swarmnet apply</c> creates.</summary>
+    public const string Applied = "applied";
+
     public static ArgumentKind Kind { get; } = new("stack", async (api, ct) =>
         (await api.ListServicesAsync(null, withStatus: false, ct)).Select(Of).OfType<string>());
 
@@ -21,6 +25,10 @@ internal static class StackNames
 
     public static string? Of(IReadOnlyDictionary<string, string>? labels) =>
         labels?.GetValueOrDefault(StackLabels.Namespace);
+
+    /// <summary><c>Kind/name</c> of the Kubernetes object; null for anything that is not from a manifest.</summary>
+    public static string? OriginOf(IReadOnlyDictionary<string, string>? labels) =>
+        labels?.GetValueOrDefault(ManifestLabels.Origin);
 
     /// <summary>The services of all stacks, by the stack's name in the order of people.</summary>
     public static async Task<IReadOnlyList<IGrouping<string, ServiceDto>>> ListAsync(

@@ -16,13 +16,22 @@ internal static class StackPreview
     /// </exception>
     public static async Task<StackSteps> MakeAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
-        var state = await StackState.ReadAsync(run, plan, ct);
-        var steps = StackSteps.Between(plan, state, prunes);
+        var state = await StackState.ReadAsync(run, plan, prunes, ct);
+        return await CheckAsync(run, plan, state, StackSteps.Between(plan, state, prunes), ct);
+    }
+
+    /// <returns>the steps with their images and the managers' responses</returns>
+    /// <inheritdoc cref="MakeAsync"/>
+    public static async Task<StackSteps> CheckAsync(
+        Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
+    {
         var conflicts = StackConflicts.Of(plan, state, steps).ToLookup(problem => problem.IsError);
         ComposeFiles.Tell(run, conflicts[false]);
         if (conflicts[true].Any())
-            throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]]);
-        RefuseConflicts([.. StackRoutes.Conflicts(plan, steps)]);
+            throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
+        RefuseConflicts(plan, [.. StackRoutes.Conflicts(plan, steps)]);
+        if (StackConflicts.FilesInUse(state, steps) is [_, ..] used)
+            throw StackConflicts.StillNeeded(used);
         var services = ImmutableArray.CreateBuilder<ServiceStep>(steps.Services.Length);
         var refusals = new List<ComposeProblem>();
         var exitCode = ExitCode.Ok;
@@ -31,31 +40,34 @@ internal static class StackPreview
             {
                 var isBuilt = plan.Services.Any(other =>
                     other.Build is { } build && build.Image == step.Wanted.TaskTemplate?.ContainerSpec?.Image);
-                services.Add(await AskAsync(run, await StackImages.ChooseAsync(run, step, isBuilt, ct), steps, ct));
+                var chosen = await StackImages.ChooseAsync(run, step, isBuilt, ct);
+                services.Add(await AskAsync(run, chosen, steps, state.ForeignServices, ct));
             }
             catch (CliException e) when (e.ExitCode is ExitCode.Failed or ExitCode.NotFound or ExitCode.Conflict)
             {
-                refusals.Add(new ComposeProblem(planned.Place, $"services.{planned.Key}: {e.Message}", IsError: true));
+                refusals.Add(StackConflicts.Error(planned, e.Message));
                 exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
             }
         if (refusals.Count > 0)
-            throw ComposeFiles.Refusal(exitCode, refusals);
+            throw ComposeFiles.Refusal(exitCode, refusals, plan.IsFromManifests);
         steps = steps with { Services = services.ToImmutable() };
-        RefuseConflicts([.. StackConflicts.Deadlocks(plan, steps)]);
+        RefuseConflicts(plan, [.. StackConflicts.Deadlocks(plan, steps)]);
         return steps;
     }
 
-    private static void RefuseConflicts(List<ComposeProblem> conflicts)
+    private static void RefuseConflicts(StackPlan plan, List<ComposeProblem> conflicts)
     {
         if (conflicts.Count > 0)
-            throw ComposeFiles.Refusal(ExitCode.Conflict, conflicts);
+            throw ComposeFiles.Refusal(ExitCode.Conflict, conflicts, plan.IsFromManifests);
     }
 
     /// <summary>The managers look at it as if it were sent.</summary>
     private static async Task<ServiceStep> AskAsync(
-        Invocation run, ServiceStep step, StackSteps steps, CancellationToken ct)
+        Invocation run, ServiceStep step, StackSteps steps, IReadOnlySet<string>? foreign, CancellationToken ct)
     {
         var known = Known(step.Wanted, steps);
+        if (foreign?.Contains(step.Name) == true)
+            known.Name = null; // the managers choose one
         try
         {
             if (step.Before is null)
@@ -65,7 +77,7 @@ internal static class StackPreview
             var unknown = Unknown(step.Wanted, steps).ToImmutableArray();
             return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
         }
-        catch (CliException e) when (e.ExitCode == ExitCode.Conflict && IsOfStack(e, step, steps))
+        catch (CliException e) when (e.ExitCode == ExitCode.Conflict && foreign is null && IsOfStack(e, step, steps))
         {
             // A port, say, that the other one is about to give up.
             return step with { InTheWay = e.Message, WaitsFor = [.. e.ConflictsWith] };
@@ -90,15 +102,14 @@ internal static class StackPreview
     private static IEnumerable<SpecChangeDto> Unknown(ServiceSpecDto wanted, StackSteps steps)
     {
         var networks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        var container = wanted.TaskTemplate!.ContainerSpec!;
-        return (wanted.TaskTemplate.Networks ?? []).Where(network => networks.Contains(network.Target))
+        return (wanted.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
             .Select(network => new SpecChangeDto { Field = Networks, After = network.Target })
-            .Concat(Files(Secrets, (container.Secrets ?? []).Select(one => one.SecretName), steps.Secrets))
-            .Concat(Files(Configs, (container.Configs ?? []).Select(one => one.ConfigName), steps.Configs));
+            .Concat(Files(Secrets, wanted.SecretNames(), steps.Secrets))
+            .Concat(Files(Configs, wanted.ConfigNames(), steps.Configs));
     }
 
     private static IEnumerable<SpecChangeDto> Files(
-        string field, IEnumerable<string?> names, ImmutableArray<FileStep> steps) =>
+        string field, IEnumerable<string> names, ImmutableArray<FileStep> steps) =>
         from name in names
         join step in steps on name equals step.Name
         where step.Kind is FileStepKind.Create or FileStepKind.Replace

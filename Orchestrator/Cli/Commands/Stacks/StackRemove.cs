@@ -4,6 +4,7 @@ using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.ServiceNames;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Convergence;
@@ -13,9 +14,6 @@ namespace Orchestrator.Cli.Commands.Stacks;
 internal static class StackRemove
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>The managers wait with a network until the tasks on it have stopped.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
 
     public static CliCommand Build() => new(
         "stack rm", "Remove stacks with their services, secrets, configs and networks; volumes are kept.", RunAsync)
@@ -27,7 +25,7 @@ internal static class StackRemove
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = CommonNetworks.RemovalTimeout };
         return await BatchRun.EachAsync(run, async stack =>
         {
             var things = await ThingsAsync(run, stack, ct);
@@ -36,6 +34,8 @@ internal static class StackRemove
             var failures = new List<CliException>();
             foreach (var thing in things)
                 await RemoveAsync(run, api, thing, failures, ct);
+            if (failures.Count == 0 && things.Any(thing => StackNames.OriginOf(thing.Labels) is not null))
+                await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
             if (things.Count > 0 && failures.Count == 0 && !run.IsOn("--detach"))
                 await StopAsync(run, stack, ct);
             if (failures.Count > 0)
@@ -53,18 +53,21 @@ internal static class StackRemove
         var secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, filter, ct);
         var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
         var networks = await run.Api.ListNetworksAsync(filter, ct);
+        var names = await StackState.AnyNamesAsync(run, filter, ct);
         return
         [
             .. Sorted(services.Select(one => new StackThing(
-                "service", one.Spec.Name ?? one.Id, api => api.RemoveServiceAsync(one.Id, ct)))),
+                "service", one.Spec.Name ?? one.Id, one.Spec.Labels, api => api.RemoveServiceAsync(one.Id, ct)))),
+            .. Sorted(names.Select(one => new StackThing(
+                "service name", one.Spec.Name!, one.Spec.Labels, api => api.RemoveServiceNameAsync(one.Id, ct)))),
             .. Sorted(secrets.Select(one => OfFile(TaskFileClient.Secret, one))),
             .. Sorted(configs.Select(one => OfFile(TaskFileClient.Config, one))),
             .. Sorted(networks.Select(one => new StackThing(
-                "network", one.Name, api => api.RemoveNetworkAsync(one.Id, ct)))),
+                "network", one.Name, one.Labels, api => api.RemoveNetworkAsync(one.Id, ct)))),
         ];
 
         StackThing OfFile(ArgumentKind kind, TaskFileDto file) =>
-            new(kind.Word, file.Spec.Name ?? file.Id, api => api.RemoveFileAsync(kind, file.Id, ct));
+            new(kind.Word, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
     private static IOrderedEnumerable<StackThing> Sorted(IEnumerable<StackThing> things) =>
@@ -112,5 +115,6 @@ internal static class StackRemove
         }
     }
 
-    private sealed record StackThing(string Kind, string Name, Func<ApiClient, Task> RemoveAsync);
+    private sealed record StackThing(
+        string Kind, string Name, IReadOnlyDictionary<string, string>? Labels, Func<ApiClient, Task> RemoveAsync);
 }

@@ -17,7 +17,7 @@ internal static class StackRoutes
         plan.Services.Zip(steps.Services).SelectMany(
             pair => OfPorts(pair.Second, steps).Concat(OfTlsMode(pair.Second, steps))
                 .Concat(OfCertificates(pair.Second, steps)).Take(1),
-            (pair, text) => new ComposeProblem(pair.First.Place, $"services.{pair.First.Key}: {text}", IsError: true));
+            (pair, text) => StackConflicts.Error(pair.First, text));
 
     private static IEnumerable<string> OfPorts(ServiceStep step, StackSteps steps) =>
         from port in step.Wanted.EndpointSpec?.Ports ?? []

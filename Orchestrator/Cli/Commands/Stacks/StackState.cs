@@ -1,6 +1,8 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Secrets;
+using Orchestrator.Cli.Commands.ServiceNames;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Compose;
@@ -10,7 +12,7 @@ namespace Orchestrator.Cli.Commands.Stacks;
 /// <summary>What the cluster has, as far as a stack may be made of it.</summary>
 internal sealed record StackState
 {
-    /// <summary>Those whose names begin with that of the stack; others' services may be among them.</summary>
+    /// <summary>At least those whose names begin with that of the stack; others' services may be among them.</summary>
     public IReadOnlyList<ServiceDto> Services { get; init; } = [];
 
     public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
@@ -19,21 +21,88 @@ internal sealed record StackState
 
     public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
+    public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
+
+    /// <summary>
+    /// Null unless the namespace is still to be created. The managers then check its services in another namespace,
+    /// which has services of these names.
+    /// </summary>
+    public IReadOnlySet<string>? ForeignServices { get; init; }
+
     /// <summary>Names of the secrets that hold something else than the plan has for them.</summary>
     public IReadOnlySet<string> OtherSecrets { get; init; } = ImmutableHashSet<string>.Empty;
 
-    public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
         var named = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
-        var secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct);
-        return new StackState
+        var isRecent = !plan.ServiceNames.IsEmpty
+            || plan.Services.Any(service => service.Spec.TaskTemplate?.Pod?.Containers is [_, ..]);
+        var state = new StackState
         {
             Services = await run.Api.ListServicesAsync(named, withStatus: false, ct),
             Networks = await run.Api.ListNetworksAsync(null, ct),
-            Secrets = secrets,
+            Secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct),
             Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
-            OtherSecrets = await OtherAsync(run, plan.Secrets, secrets, ct),
+            Names = isRecent ? await RequireNamesAsync(run, ct) : prunes ? await AnyNamesAsync(run, null, ct) : [],
         };
+        return await state.CompareSecretsAsync(run, plan, ct);
+    }
+
+    /// <summary>The whole namespace, without <see cref="OtherSecrets"/>.</summary>
+    public static async Task<StackState> ReadAllAsync(Invocation run, CancellationToken ct) => new()
+    {
+        Names = await RequireNamesAsync(run, ct),
+        Services = await run.Api.ListServicesAsync(null, withStatus: false, ct),
+        Networks = await run.Api.ListNetworksAsync(null, ct),
+        Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
+        Configs = await run.Api.ListFilesAsync(TaskFileClient.Config, null, ct),
+    };
+
+    /// <param name="other">in the namespace in which the services are checked</param>
+    public static async Task<StackState> OfNewNamespaceAsync(Invocation other, CancellationToken ct)
+    {
+        await RequireNamesAsync(other, ct);
+        var services = await other.Api.ListServicesAsync(null, withStatus: false, ct);
+        return new StackState
+        {
+            ForeignServices =
+                services.Select(service => service.Spec.Name ?? "").ToHashSet(StringComparer.OrdinalIgnoreCase),
+        };
+    }
+
+    public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
+        this with { OtherSecrets = await OtherAsync(run, plan.Secrets, Secrets, ct) };
+
+    /// <summary>None if the daemon is too old for service names.</summary>
+    public static async Task<IReadOnlyList<ServiceNameDto>> AnyNamesAsync(
+        Invocation run, string? filters, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.ListVisibleServiceNamesAsync(filters, ct);
+        }
+        catch (CliException e)
+            when (e is { Status: null, ExitCode: ExitCode.Failed } && run.Address.Namespace is not null)
+        {
+            return []; // within a namespace, an unknown route has no status
+        }
+    }
+
+    public static CliException TooOld(Invocation run) => new(
+        ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {run.Address}",
+        "Upgrade swarmnet on all nodes.");
+
+    /// <summary>A daemon without this route would also ignore the pod of a service.</summary>
+    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            return await run.Api.ListServiceNamesAsync(null, ct);
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+        {
+            throw TooOld(run);
+        }
     }
 
     private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(

@@ -18,14 +18,27 @@ internal sealed record StackSteps
     /// <inheritdoc cref="Secrets"/>
     public ImmutableArray<ServiceStep> Services { get; init; } = [];
 
+    /// <inheritdoc cref="Secrets"/>
+    public ImmutableArray<ServiceNameStep> Names { get; init; } = [];
+
     /// <summary>Services that the files have no more.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
+
+    public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
+
+    /// <summary>Only those that came from manifests.</summary>
+    public ImmutableArray<TaskFileDto> RemovedSecrets { get; init; } = [];
+
+    /// <inheritdoc cref="RemovedSecrets"/>
+    public ImmutableArray<TaskFileDto> RemovedConfigs { get; init; } = [];
 
     /// <summary>Those of <see cref="StackPlan.LocalFolders"/> that no service mounts yet.</summary>
     public ImmutableArray<string> NewFolders { get; init; } = [];
 
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
-        && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None);
+        && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None)
+        && Names.All(step => !step.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
+        && RemovedConfigs.IsEmpty;
 
     /// <param name="prunes">what the files have no more goes</param>
     public static StackSteps Between(StackPlan plan, StackState state, bool prunes)
@@ -33,13 +46,12 @@ internal sealed record StackSteps
         var there = state.Services.Where(service => StackNames.Of(service) == plan.Name)
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var networks = state.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        var wanted = plan.Services.Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
-        return new StackSteps
+        var steps = new StackSteps
         {
             Networks =
             [
-                .. plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>()
-                    .Where(request => !networks.Contains(request.Name!)),
+                .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
+                    .Select(network => network.IsCommon ? CommonNetworks.Marked(network.Request!) : network.Request!),
             ],
             Secrets = Files(plan.Secrets, state.Secrets, (_, file) => !state.OtherSecrets.Contains(file.Name!)),
             Configs = Files(plan.Configs, state.Configs, (before, file) =>
@@ -47,13 +59,47 @@ internal sealed record StackSteps
             Services =
             [
                 .. plan.Services.Select(service =>
-                    Step(service.Spec, there.GetValueOrDefault(service.Spec.Name ?? ""))),
+                    Step(service.Spec, there.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
             ],
-            NewFolders = plan.LocalFolders.RemoveAll(folder => state.Services.Any(service =>
-                (service.Spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).Any(mount => mount.Source == folder))),
-            Removed = prunes ? [.. there.Values.Where(service => !wanted.Contains(service.Spec.Name))] : [],
+            Names =
+            [
+                .. plan.ServiceNames.Select(name => new ServiceNameStep(
+                    name.Spec, state.Names.FirstOrDefault(one => one.Spec.Name == name.Spec.Name))),
+            ],
+            NewFolders = plan.LocalFolders.RemoveAll(folder =>
+                state.Services.Any(service => service.Spec.Mounts().Any(mount => mount.Source == folder))),
         };
+        return prunes ? steps.Pruning(plan, state) : steps;
     }
+
+    /// <summary>Also removes everything of the stack that the plan does not have.</summary>
+    public StackSteps Pruning(StackPlan plan, StackState state)
+    {
+        var services = plan.Services.Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        return this with
+        {
+            Removed =
+                [.. state.Services.Where(one => IsOfStack(one.Spec.Labels) && !services.Contains(one.Spec.Name))],
+            RemovedNames = [.. state.Names.Where(one => IsOfStack(one.Spec.Labels) && !names.Contains(one.Spec.Name))],
+            RemovedSecrets = Dropped(plan.Secrets, state.Secrets),
+            RemovedConfigs = Dropped(plan.Configs, state.Configs),
+        };
+
+        bool IsOfStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name;
+
+        ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) =>
+        [
+            .. there.Where(file => plan.IsFromManifests && IsOfStack(file.Spec.Labels)
+                    && StackNames.OriginOf(file.Spec.Labels) is not null)
+                .ExceptBy(planned.Select(file => file.Name), file => file.Spec.Name)
+                .OrderBy(file => file.Spec.Name, StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>The specs of all services of the state once these steps are done.</summary>
+    public IEnumerable<ServiceSpecDto> SpecsAfter(StackState state) => Services.Select(step => step.Wanted)
+        .UnionBy(state.Services.Except(Removed).Select(service => service.Spec), spec => spec.Name);
 
     private static ImmutableArray<FileStep> Files(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there,
@@ -84,10 +130,19 @@ internal sealed record StackSteps
             .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
 
     /// <summary>How often tasks were replaced by hand is nothing that the files could say.</summary>
-    private static ServiceStep Step(ServiceSpecDto wanted, ServiceDto? before) => new(
+    /// <param name="keepsScale">a spec without a number of replicas keeps the present one</param>
+    private static ServiceStep Step(ServiceSpecDto wanted, ServiceDto? before, bool keepsScale) => new(
         wanted with
         {
-            TaskTemplate = wanted.TaskTemplate! with { ForceUpdate = before?.Spec.TaskTemplate?.ForceUpdate ?? 0 },
+            Mode = keepsScale && wanted.Mode is { Replicated.Replicas: null }
+                ? new() { Replicated = new() { Replicas = before?.Spec.Mode?.Replicated?.Replicas ?? 1 } }
+                : wanted.Mode,
+            TaskTemplate = wanted.TaskTemplate! with
+            {
+                ForceUpdate = before?.Spec.TaskTemplate?.ForceUpdate ?? 0,
+                // An update without a pod would keep the stored one.
+                Pod = wanted.TaskTemplate.Pod ?? (before?.Spec.TaskTemplate?.Pod is null ? null : new PodDto()),
+            },
         },
         before);
 }
@@ -108,6 +163,12 @@ internal enum FileStepKind
 /// <param name="Wanted">null: it is of others, and stays as it is</param>
 /// <param name="Before">null: it is not there yet</param>
 internal sealed record FileStep(string Name, TaskFileSpecDto? Wanted, TaskFileDto? Before, FileStepKind Kind);
+
+/// <param name="Before">null: it is not there yet</param>
+internal sealed record ServiceNameStep(ServiceNameSpecDto Wanted, ServiceNameDto? Before)
+{
+    public bool IsChange => Before is null || !ServiceNameRules.AreSame(Wanted, Before.Spec);
+}
 
 /// <param name="Before">null: it is not there yet</param>
 internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)

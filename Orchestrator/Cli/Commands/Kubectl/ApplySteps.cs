@@ -1,0 +1,138 @@
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Stacks;
+using Orchestrator.Compose;
+using Orchestrator.Manifests;
+
+namespace Orchestrator.Cli.Commands.Kubectl;
+
+/// <summary>
+/// What applying and deleting objects changes in one namespace. The stored objects are translated with and without the
+/// change. Objects that the command names are sent in full, and others only get the difference. Pure.
+/// </summary>
+internal sealed class ApplySteps
+{
+    private readonly StackState _state;
+    private readonly AppliedPlan _before;
+    private readonly AppliedPlan _after;
+    private readonly HashSet<string> _named;
+
+    /// <param name="deleted">origins</param>
+    /// <exception cref="ComposeException">the objects are invalid, or others need those that are deleted</exception>
+    public ApplySteps(
+        string space, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
+    {
+        _state = state;
+        _named = [.. given.Select(one => KubeName.Of(one).Origin), .. deleted];
+        var stored = StoredObject.In(state);
+        _before = AppliedPlan.Of(space, stored, [], _ => true);
+        // Their services were removed by other commands, and must not come back.
+        Gone = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
+            .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
+        var kept = stored.Where(one => !_named.Contains(one.Origin) && !Gone.Contains(one.Origin));
+        _after = AppliedPlan.Of(space, kept, given, _before.Invalid.ContainsKey);
+        Plan = Select();
+    }
+
+    /// <summary>The origins of stored workloads that have no service.</summary>
+    public ImmutableHashSet<string> Gone { get; }
+
+    /// <summary>The part of the translation that is to be sent.</summary>
+    public StackPlan Plan { get; }
+
+    /// <summary>As in a request; null unless the command names a ResourceQuota.</summary>
+    public QuotaDto? Quota => !_named.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
+        ? null
+        : new QuotaDto
+        {
+            NanoCpus = Limit(quota => quota.NanoCpus),
+            MemoryBytes = Limit(quota => quota.MemoryBytes),
+            Tasks = Limit(quota => quota.Tasks),
+            Ports = Limit(quota => quota.Ports),
+        };
+
+    /// <summary>Those that earlier commands have not shown, and one for each stored object that is left out.</summary>
+    public IEnumerable<ComposeProblem> NewWarnings(IEnumerable<ComposeFile> givenFiles)
+    {
+        var known = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
+        var given = givenFiles.ToHashSet();
+        // Two objects may have the same warning: it is the given one that is new.
+        foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Place.Source)))
+            if (known.GetValueOrDefault(warning.Text) > 0)
+                known[warning.Text]--;
+            else
+                yield return warning;
+        foreach (var (_, error) in _after.Invalid.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            yield return new(error.Place, $"ignored until it is applied again or deleted: {error.Text}", false);
+    }
+
+    /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
+    public StackSteps Between(StackState state)
+    {
+        var steps = StackSteps.Between(Plan, state, prunes: false).Pruning(_after.Stack, state);
+        // The translation need not list the files of a stored Secret or ConfigMap, so only named ones lose any.
+        return steps with
+        {
+            Removed = steps.Removed.RemoveAll(service => !IsNamed(service.Spec.Labels)
+                && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
+            RemovedNames = steps.RemovedNames.RemoveAll(name => !IsNamed(name.Spec.Labels)
+                && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
+            RemovedSecrets = steps.RemovedSecrets.RemoveAll(file => !IsNamed(file.Spec.Labels)),
+            RemovedConfigs = steps.RemovedConfigs.RemoveAll(file => !IsNamed(file.Spec.Labels)),
+        };
+    }
+
+    private StackPlan Select()
+    {
+        ImmutableArray<PlannedService> services = [.. _after.Stack.Services.Select(ToSend).OfType<PlannedService>()];
+        var names = _after.Stack.ServiceNames.RemoveAll(name => !IsSent(name.Spec));
+        return _after.Stack with
+        {
+            Services = services,
+            ServiceNames = names,
+            Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
+            Secrets = Files(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
+            Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), (_, _) => false),
+        };
+    }
+
+    private PlannedService? ToSend(PlannedService service)
+    {
+        var name = service.Spec.Name;
+        if (IsNamed(service.Spec.Labels)
+            || _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before)
+            return service;
+        return LiveService(name) is { } live && !SpecMerge.AreSame(before.Spec, service.Spec)
+            ? service with { Spec = SpecMerge.Onto(live.Spec, before.Spec, service.Spec) }
+            : null;
+    }
+
+    private bool IsSent(ServiceNameSpecDto name) => IsNamed(name.Labels)
+        || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
+        || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
+
+    /// <summary>The files of named objects, and those that the services refer to.</summary>
+    private ImmutableArray<PlannedFile> Files(
+        ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
+        Func<ServiceSpecDto, IEnumerable<string>> mounted, Func<ServiceSpecDto, string, bool> isUsed)
+    {
+        // A merged spec may refer to files that no translation has.
+        var references = services.SelectMany(
+            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Place)).ToList();
+        var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
+        return
+        [
+            .. planned.Where(file => IsNamed(file.Request?.Labels) || names.Contains(file.Name)
+                    || services.Any(service => isUsed(service.Spec, file.Name)))
+                .UnionBy(references, file => file.Name),
+        ];
+    }
+
+    private long? Limit(Func<QuotaDto, long?> read) =>
+        read(_after.Quota ?? new()) ?? (read(_before.Quota ?? new()) is null ? null : -1);
+
+    private bool IsNamed(IReadOnlyDictionary<string, string>? labels) =>
+        StackNames.OriginOf(labels) is { } origin && _named.Contains(origin);
+
+    private ServiceDto? LiveService(string? name) => _state.Services
+        .FirstOrDefault(service => service.Spec.Name == name && StackNames.Of(service) == StackNames.Applied);
+}
