@@ -58,8 +58,6 @@ internal sealed class AppliedNamespace
         Invocation run, TargetNamespaces targets, string space, IReadOnlyList<Manifest> given, CancellationToken ct)
     {
         var isDefined = given.Any(one => KubeKind.Of(one) == KubeKind.Namespace);
-        if (isDefined)
-            GlobalOptions.CheckNamespace(space, $"at {given.First(one => one.Name == space).Place}");
         var state = await targets.ReadStateAsync(space, isDefined, ct);
         var steps = ComposeFiles.Read(run, () => new ApplySteps(space, state, given, []), areManifests: true);
         ComposeFiles.Tell(run, steps.NewWarnings(given.Select(one => one.Place.Source)));
@@ -89,9 +87,12 @@ internal sealed class AppliedNamespace
         }
         catch (ComposeException e)
         {
-            throw StackConflicts.StillNeeded(e.Problems.Where(one => one.IsError).Select(one => one.ToString()));
+            throw StackConflicts.StillNeeded(e.Problems.Where(problem => problem.IsError)
+                .Select(problem => $"{problem.Place.Source.Name} would become invalid: {problem.Text}"));
         }
-        ComposeFiles.Tell(targets.In(space), steps.NewWarnings([]));
+        // Otherwise they only say that objects have lost their users.
+        if (!steps.Plan.Services.IsEmpty)
+            ComposeFiles.Tell(targets.In(space), steps.NewWarnings([]));
         return new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, space, state, steps, ct),

@@ -127,6 +127,9 @@ internal sealed record StackState
     private static async Task<bool> HasAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
+        // A request without data is not compared. An empty secret has a label that others lack.
+        if (wanted.Data is not { IsEmpty: false })
+            return wanted.Labels?.Keys.All(key => secret.Spec.Labels?.ContainsKey(key) == true) != false;
         var same = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
         try
         {

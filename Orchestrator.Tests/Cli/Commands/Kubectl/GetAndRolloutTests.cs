@@ -1,0 +1,142 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Orchestrator.Api.Contracts;
+using Orchestrator.Cli;
+using Orchestrator.Cli.Commands.Kubectl;
+using Orchestrator.Model;
+using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
+using static Orchestrator.Tests.Cli.Commands.Kubectl.ManifestCluster;
+
+namespace Orchestrator.Tests.Cli.Commands.Kubectl;
+
+public sealed class GetAndRolloutTests
+{
+    private ManifestCluster cluster = null!;
+
+    [SetUp]
+    public async Task StartAsync() => cluster = await ManifestCluster.StartAsync();
+
+    [TearDown]
+    public async Task StopAsync() => await cluster.DisposeAsync();
+
+    [Test]
+    public async Task The_counters_follow_an_update()
+    {
+        await cluster.ApplyAsync(Deployment("web"));
+        await AddTaskAsync(1, TaskState.Running);
+        await AddTaskAsync(2, TaskState.Running);
+        Assert.That(await TableAsync("get deployment"), Is.EqualTo("NAME|READY|UP-TO-DATE|AVAILABLE|AGE\nweb|2/2|2|2|AGE\n"));
+        await cluster.ApplyAsync(Deployment("web", "registry.test/app:2"));
+        await AddTaskAsync(2, TaskState.Preparing);
+        Assert.That(await TableAsync("get deploy/web -o wide --no-headers"), Is.EqualTo("web|2/2|1|2|AGE|app|registry.test/app:2\n"));
+        Assert.That(await TableAsync("get po -l app=web -owide --no-headers"), Does.Match(
+            @"^web.1\|1/1\|Running\|0\|AGE\|<none>\|manager1\nweb.2\|0/1\|ContainerCreating\|.*\nweb.2.\w+\|1/1\|Running\|.*\n$"));
+        var json = JsonNode.Parse(await cluster.OkAsync("get deployment web -o json"))!;
+        Assert.That(((int)json["status"]!["readyReplicas"]!, (string?)json["metadata"]!["namespace"]), Is.EqualTo((2, "default")));
+    }
+
+    [Test]
+    public async Task All_kinds_of_all_sources_and_namespaces_are_listed()
+    {
+        await cluster.ApplyAsync(Deployment("web") + ServiceFor("web", "port: 80, nodePort: 30080", "NodePort"));
+        await cluster.OkAsync("stack deploy -d -c - shop", Object("Namespace", "blue") + InNamespace("blue", Deployment("cart")));
+        await cluster.OkAsync("service create -d --no-resolve-image --name agent --mode global registry.test/app:1");
+        await cluster.OkAsync("service create -d --no-resolve-image --name nightly --mode replicated-job --schedule @daily registry.test/app:1");
+        Assert.That(await cluster.OkAsync("get all -o name"), Is.EqualTo(
+            "service/agent\nservice/web\ndaemonset.apps/agent\ndeployment.apps/web\ncronjob.batch/nightly\n"));
+        Assert.That(await TableAsync("get svc,deploy -A -l 'app notin (x), com.swarmnet.manifest'"), Does.Match(
+            @"^NAMESPACE\|NAME\|TYPE.*\ndefault\|service/web\|NodePort\|10\.[\d.]+\|<nodes>\|80:30080/TCP\|AGE\n\nNAMESPACE.*\n"
+            + @"blue\|deployment.apps/shop_cart\|0/2.*\ndefault\|deployment.apps/web\|0/2.*\n$"));
+        Assert.That(await cluster.OkAsync("get -n blue deployments.apps cart -o name"), Is.EqualTo("deployment.apps/shop_cart\n"));
+        Assert.That(await TableAsync("get cj --no-headers"), Is.EqualTo("nightly|@daily|<none>|0|<none>|AGE\n"));
+    }
+
+    [Test]
+    public async Task Missing_objects_and_unlisted_kinds_are_explained()
+    {
+        Assert.That(await cluster.RunAsync("get pods"), Is.EqualTo(new CliOutcome(0, "", "No resources found in default namespace.\n")));
+        Assert.That(await cluster.RefusedAsync(ExitCode.NotFound, "get sts db -o json"), Is.EqualTo("Error: statefulsets.apps \"db\" not found\n"));
+        Assert.That(await cluster.RefusedAsync(ExitCode.Usage, "get pvc"), Does.Contain("swarmnet volume ls"));
+        Assert.That(await cluster.RefusedAsync(ExitCode.Usage, "get pods -l 'a in b'"), Does.Contain("not a label requirement"));
+        await cluster.OkAsync("stack deploy -d -c - a", Deployment("web"));
+        await cluster.OkAsync("stack deploy -d -c - b", Deployment("web"));
+        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, "rollout restart deployment web"), Does.Contain("a_web, b_web"));
+    }
+
+    [Test]
+    public async Task Undo_restores_the_pods_and_keeps_replicas_and_ports()
+    {
+        await cluster.ApplyAsync(Deployment("web"));
+        await cluster.OkAsync("service scale -d web=3");
+        Assert.That(await cluster.RefusedAsync(ExitCode.Failed, "rollout undo deployment web"), Does.Contain("no earlier pod template"));
+        await cluster.ApplyAsync(Deployment("web", "registry.test/app:2", "replicas: 4", pod: "initContainers: [{ name: i, image: registry.test/i:1 }]"));
+        await cluster.ApplyAsync(ServiceFor("web", "port: 80, nodePort: 30080", "NodePort"));
+        Assert.That(await cluster.OkAsync("rollout undo deployment web"), Is.EqualTo("deployment.apps/web rolled back\n"));
+        var spec = cluster.Service("web").Spec;
+        Assert.That((spec.Template.Container.Image, spec.Template.Pod is null, spec.Mode.Replicas, spec.Endpoint!.Ports.Length), Is.EqualTo(("registry.test/app:1", true, 4UL, 1)));
+        Assert.That(await TableAsync("rollout history deploy/web"), Does.StartWith("deployment.apps/web\nREVISION|CHANGE-CAUSE\n1|<none>\n2|Replicated.Replicas: 2 -> 3\n3|"));
+        await cluster.OkAsync("rollout undo --to-revision=3 deploy/web");
+        Assert.That(cluster.Service("web").Spec.Template.Container.Image, Is.EqualTo("registry.test/app:2"));
+        await cluster.RefusedAsync(ExitCode.NotFound, "rollout undo --to-revision 99 deploy/web");
+    }
+
+    [Test]
+    public async Task A_restart_survives_the_next_apply()
+    {
+        await cluster.ApplyAsync(Deployment("web"));
+        Assert.That(await cluster.OkAsync("rollout restart deployment/web"), Is.EqualTo("deployment.apps/web restarted\n"));
+        Assert.That(cluster.Service("web").TemplateRevision, Is.EqualTo(2));
+        Assert.That(await cluster.ApplyAsync(Deployment("web")), Is.EqualTo("deployment.apps/web unchanged\n"));
+    }
+
+    [Test]
+    public async Task Status_succeeds_only_when_all_pods_run_and_the_update_is_not_paused()
+    {
+        await cluster.ApplyAsync(Deployment("web"));
+        await AddTaskAsync(1, TaskState.Running);
+        await cluster.RefusedAsync(ExitCode.NotConverged, "rollout status --timeout 1s deployment web");
+        await AddTaskAsync(2, TaskState.Running);
+        Assert.That(await cluster.OkAsync("rollout status --timeout=0s deployment web"), Is.EqualTo("deployment \"web\" successfully rolled out\n"));
+        await cluster.Host.ApplyAsync(Change.Update(cluster.Service("web") with
+        {
+            UpdateStatus = new UpdateStatus { State = UpdateState.Paused, StartedAt = DateTimeOffset.UnixEpoch, Message = "a task failed" },
+        }));
+        Assert.That(await cluster.RefusedAsync(ExitCode.NotConverged, "rollout status deployment web"), Does.Contain("a task failed"));
+    }
+
+    [Test]
+    public async Task Minus_n_keeps_its_released_meaning_in_service_logs() => Assert.That(
+        await cluster.RefusedAsync(ExitCode.Usage, "service logs -n blue web"), Does.Contain("invalid --tail"));
+
+    [TestCase("running", "running", null, "1/1 Running")]
+    [TestCase("running", "running", "the readiness probe failed", "0/1 Running")]
+    [TestCase("running", "pending", "no suitable node", "0/1 Pending")]
+    [TestCase("shutdown", "running", null, "0/1 Terminating")]
+    [TestCase("complete", "complete", null, "0/1 Completed")]
+    [TestCase("shutdown", "failed", "exit code 1", "0/1 Error")]
+    [TestCase("shutdown", "shutdown", null, "")]
+    public void A_task_has_the_status_of_a_pod(string desired, string state, string? error, string expected)
+    {
+        TaskDto task = new() { Id = "t1", Slot = 1, DesiredState = desired, Status = new() { State = state, Err = error } };
+        var rows = PodRows.Of(new KubeWorkload(new ServiceDto()), [task], new Dictionary<string, string>());
+        Assert.That(string.Join(' ', rows.SelectMany(row => row.Cells.Take(2).Select(cell => cell.Text))), Is.EqualTo(expected));
+    }
+
+    [TestCase(-5, "0s")]
+    [TestCase(119, "119s")]
+    [TestCase(303, "5m3s")]
+    [TestCase(10_799, "179m")]
+    [TestCase(10_800, "3h")]
+    [TestCase(172_799, "47h")]
+    [TestCase(190_800, "2d5h")]
+    [TestCase(34_560_000, "400d")]
+    public void Ages_are_written_as_kubectl_writes_them(int seconds, string expected) =>
+        Assert.That(KubeRow.Age(TimeSpan.FromSeconds(seconds)), Is.EqualTo(expected));
+
+    private Task<ServiceTask> AddTaskAsync(int slot, TaskState state) => cluster.Host.AddTaskAsync(cluster.Service("web"), slot, state, FakeNode.Id.Value);
+
+    /// <summary>With bars between the columns, and without the ages.</summary>
+    private async Task<string> TableAsync(string line) =>
+        Regex.Replace(Regex.Replace(await cluster.OkAsync(line), "  +", "|"), @"\|(\d+[smhdy])+(?=[|\n])", "|AGE");
+}
