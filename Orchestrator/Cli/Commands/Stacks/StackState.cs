@@ -6,6 +6,7 @@ using Orchestrator.Cli.Commands.ServiceNames;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Compose;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Stacks;
 
@@ -127,9 +128,9 @@ internal sealed record StackState
     private static async Task<bool> HasAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
-        // A request without data is not compared. An empty secret has a label that others lack.
-        if (wanted.Data is not { IsEmpty: false })
-            return wanted.Labels?.Keys.All(key => secret.Spec.Labels?.ContainsKey(key) == true) != false;
+        // Without the label the secret is not empty, and the daemon takes empty data as omitted.
+        if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
+            return false;
         var same = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
         try
         {
