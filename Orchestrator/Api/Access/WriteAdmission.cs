@@ -22,6 +22,7 @@ internal static class WriteAdmission
         manager.Audit?.Describe(state, changes);
         changes = ServicePrivileges.Admit(manager, state, changes);
         ImagePolicy.Admit(state, changes);
+        AppliedObjectAdmission.Admit(manager.Caller, changes);
         NetworkPolicyChecks.Admit(state, changes);
         return QuotaAdmission.Admit(state, manager.Caller.Namespace, WithAuthor(manager.Caller, state, changes));
     }

@@ -1,6 +1,9 @@
 using System.Text;
+using Orchestrator.Api.Access;
 using Orchestrator.Cli;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 using static Orchestrator.Tests.Cli.Commands.Kubectl.ManifestCluster;
 
@@ -125,6 +128,41 @@ public sealed class ApplyTests
         var outcome = await cluster.RunAsync("delete pvc data");
         Assert.That(outcome.Out, Is.EqualTo("persistentvolumeclaim \"data\" deleted\n"));
         Assert.That(outcome.Error, Does.Contain("No data of persistentvolumeclaim/data was deleted").And.Contain("swarmnet volume rm"));
+    }
+
+    [Test]
+    public async Task A_claim_in_use_gets_another_volume_only_with_its_workload()
+    {
+        var volume = Object("PersistentVolume", "disk", "spec: { hostPath: { path: /srv/disk } }");
+        await cluster.ApplyAsync(Claim + Database);
+        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", volume), Does.Contain("Deployment/db would start on other data"));
+        await cluster.ApplyAsync(volume + Database);
+        Assert.That(cluster.Service("db").Spec.Template.Container.Mounts.Single().Source, Is.EqualTo("/srv/disk"));
+        await cluster.RefusedAsync(ExitCode.Conflict, "delete pv disk");
+    }
+
+    [Test]
+    public async Task What_was_added_to_a_stored_object_is_not_sent_by_a_later_command()
+    {
+        const string Optional = "envFrom: [{ secretRef: { name: db, optional: true } }]";
+        await cluster.ApplyAsync(Deployment("web", container: Optional));
+        await cluster.OkAsync($"config update {cluster.State.Configs.Values.Single().Name} -", Deployment(
+            "web", container: Optional, pod: $"initContainers: [{{ name: extra, image: registry.test/x:1, {Optional}, ports: [{{ containerPort: 1, hostPort: 22 }}] }}]"));
+        await cluster.ApplyAsync(Secret("db", "a: x") + NodePort);
+        var web = cluster.Service("web").Spec;
+        Assert.That((web.Template.Pod is null, web.Template.Container.Secrets.Length, web.Endpoint!.Ports.Length), Is.EqualTo((true, 1, 1)));
+    }
+
+    [TestCase("PersistentVolume/disk", true)]
+    [TestCase("ResourceQuota/q", true)]
+    [TestCase("Deployment/web", false)]
+    public void A_deployer_cannot_store_what_needs_an_administrator(string origin, bool isRefused)
+    {
+        var config = new Config { Id = FileId.From("c"), Name = "c", Labels = StringMap.Empty.Add(AppliedLabels.Origin, origin) };
+        AppliedObjectAdmission.Admit(Caller.Local, [Change.Create(config)]);
+        Assert.That(
+            () => AppliedObjectAdmission.Admit(new Caller("dev", BuiltInRoles.Find("deployer")!), [Change.Create(config)]),
+            isRefused ? Throws.Exception.Message.Contains("needed to apply") : Throws.Nothing);
     }
 
     [Test]

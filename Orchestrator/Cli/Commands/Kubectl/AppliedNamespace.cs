@@ -151,6 +151,11 @@ internal sealed class AppliedNamespace
     private static async Task<NamespaceStep> CheckAsync(
         TargetNamespaces targets, string space, StackState state, ApplySteps steps, CancellationToken ct)
     {
+        if (steps.Rebound.ToList() is [_, ..] rebound)
+            throw new CliException(
+                ExitCode.Conflict, $"{StackConflicts.Describe(rebound)} would start on other data, so nothing was sent",
+                "a claim that is in use would get another volume",
+                "If you intend that, apply or delete the workload in the same command.");
         state = await state.CompareSecretsAsync(targets.In(space), steps.Plan, ct);
         return await targets.CheckAsync(space, steps.Quota, steps.Plan, state, steps.Between(state), ct);
     }

@@ -20,14 +20,14 @@ internal sealed record AppliedPlan(
         string space, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut)
     {
         var objects = stored.ToDictionary(one => one.Source.Path, StringComparer.Ordinal);
-        var read = new Dictionary<string, ImmutableArray<Manifest>>(StringComparer.Ordinal);
+        var read = new Dictionary<string, Manifest>(StringComparer.Ordinal);
         var invalid = ImmutableDictionary.CreateBuilder<string, ComposeProblem>(StringComparer.Ordinal);
         while (true)
             try
             {
                 foreach (var (path, one) in objects.Where(pair => !read.ContainsKey(pair.Key)))
                     read[path] = one.Read();
-                return Translate(space, objects.Keys.SelectMany(path => read[path]).Concat(given))
+                return Translate(space, objects.Keys.Select(path => read[path]).Concat(given))
                     with { Invalid = invalid.ToImmutable() };
             }
             catch (ComposeException e)

@@ -2,6 +2,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Compose;
 using Orchestrator.Manifests;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Kubectl;
 
@@ -65,6 +66,10 @@ internal sealed class ApplySteps
             yield return new(error.Place, $"ignored until it is applied again or deleted: {error.Text}", false);
     }
 
+    /// <summary>Workloads that the command does not name, but that would start on other data.</summary>
+    public IEnumerable<ServiceSpecDto> Rebound => Plan.Services.Select(service => service.Spec)
+        .Where(spec => !IsNamed(spec.Labels) && Storage(LiveService(spec.Name)!.Spec).Except(Storage(spec)).Any());
+
     /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
     public StackSteps Between(StackState state)
     {
@@ -80,6 +85,10 @@ internal sealed class ApplySteps
             RemovedConfigs = steps.RemovedConfigs.RemoveAll(file => !IsNamed(file.Spec.Labels)),
         };
     }
+
+    private static IEnumerable<string?> Storage(ServiceSpecDto spec) => spec.Mounts()
+        .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
+        .Select(mount => mount.Source).Where(source => source is not null);
 
     private StackPlan Select()
     {
@@ -98,10 +107,11 @@ internal sealed class ApplySteps
     private PlannedService? ToSend(PlannedService service)
     {
         var name = service.Spec.Name;
-        if (IsNamed(service.Spec.Labels)
-            || _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before)
+        if (IsNamed(service.Spec.Labels))
             return service;
-        return LiveService(name) is { } live && !SpecMerge.AreSame(before.Spec, service.Spec)
+        // A stored object alone creates nothing: a user with fewer permissions may have written it.
+        return _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is { } before
+            && LiveService(name) is { } live && !SpecMerge.AreSame(before.Spec, service.Spec)
             ? service with { Spec = SpecMerge.Onto(live.Spec, before.Spec, service.Spec) }
             : null;
     }
@@ -123,6 +133,7 @@ internal sealed class ApplySteps
         [
             .. planned.Where(file => IsNamed(file.Request?.Labels) || names.Contains(file.Name)
                     || services.Any(service => isUsed(service.Spec, file.Name)))
+                .Select(file => IsNamed(file.Request?.Labels) ? file : file with { Request = null })
                 .UnionBy(references, file => file.Name),
         ];
     }

@@ -3,7 +3,6 @@ using Orchestrator.Cli.Commands.Access;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Specs;
-using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Kubectl;
 
@@ -83,8 +82,6 @@ internal static class DeleteCommand
         var change = await AppliedNamespace.PreviewDeleteAsync(
             targets, space, state, [.. applied.Select(name => name.Origin)], ct);
         change = change.AlsoRemoving([.. workloads.Select(workload => workload.Service)], serviceNames);
-        if (applied.SelectMany(name => ClaimUsers(name, change)).ToList() is [_, ..] reasons)
-            throw StackConflicts.StillNeeded(reasons);
         return new Deletion(space, names,
         [
             .. applied, .. workloads.Select(workload => workload.Name), .. serviceNames.Select(NameOf),
@@ -92,24 +89,6 @@ internal static class DeleteCommand
         ], change);
 
         static KubeName NameOf(ServiceNameDto name) => new(KubeKind.Service, name.Spec.Name!);
-    }
-
-    /// <summary>Without its claim or volume, a workload would keep the data in use, or start on other data.</summary>
-    private static IEnumerable<string> ClaimUsers(KubeName name, AppliedNamespace change)
-    {
-        if (name.Kind != KubeKind.Claim && name.Kind != KubeKind.PersistentVolume)
-            yield break;
-        var steps = change.Step.Steps;
-        var users = steps.Services.Where(step => step.Before is { } before
-                && !Sources(before.Spec).SequenceEqual(Sources(step.Wanted))).Select(step => step.Wanted)
-            .Union(steps.SpecsAfter(change.State).Where(spec => name.Kind == KubeKind.Claim
-                && spec.Mounts().Any(mount => mount.Source == name.Name && mount.VolumeOptions?.DriverConfig?.Name
-                    != PodNames.ScratchDriver)))
-            .ToList();
-        if (users.Count > 0)
-            yield return $"{name.Origin} is used by {StackConflicts.Describe(users)}";
-
-        static IEnumerable<string?> Sources(ServiceSpecDto spec) => spec.Mounts().Select(mount => mount.Source);
     }
 
     private static async Task FinishAsync(

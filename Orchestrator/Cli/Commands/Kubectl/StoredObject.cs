@@ -12,7 +12,6 @@ namespace Orchestrator.Cli.Commands.Kubectl;
 /// <param name="Origin"><c>Kind/name</c></param>
 internal sealed record StoredObject(string Origin, TaskFileDto Config)
 {
-    private const string Label = "com.swarmnet.applied";
     private const int MaxReadableLength = 44;
 
     /// <summary>Stands for the object in errors and warnings.</summary>
@@ -21,7 +20,7 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
     public static IReadOnlyList<StoredObject> In(StackState state) =>
     [
         .. from config in state.Configs
-        let origin = config.Spec.Labels?.GetValueOrDefault(Label)
+        let origin = config.Spec.Labels?.GetValueOrDefault(AppliedLabels.Origin)
         where origin is not null && config.Spec.Name == NameOf(origin)
         select new StoredObject(origin, config),
     ];
@@ -33,7 +32,10 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
         return new TaskFileSpecDto
         {
             Name = NameOf(origin),
-            Labels = new Dictionary<string, string> { [Label] = origin, [StackLabels.Namespace] = StackNames.Applied },
+            Labels = new Dictionary<string, string>
+            {
+                [AppliedLabels.Origin] = origin, [StackLabels.Namespace] = StackNames.Applied,
+            },
             Data = Encoding.UTF8.GetBytes(manifest.ToStoredText()),
         };
     }
@@ -41,9 +43,13 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
     public bool Has(TaskFileSpecDto request) =>
         (Config.Spec.Data ?? default).Span.SequenceEqual((request.Data ?? default).Span);
 
+    /// <summary>The managers authorize a write by the label, so the content must be that object.</summary>
     /// <exception cref="ComposeException">the config was changed by hand</exception>
-    public ImmutableArray<Manifest> Read() =>
-        ManifestReader.Read([new ManifestFile(Source, (Config.Spec.Data ?? default).ToArray())]);
+    public Manifest Read() =>
+        ManifestReader.Read([new ManifestFile(Source, (Config.Spec.Data ?? default).ToArray())]) is [var only]
+            && KubeName.Of(only).Origin == Origin
+            ? only
+            : throw new ComposeException([new(new(Source, 0), $"config {Config.Spec.Name} has other objects", true)]);
 
     /// <summary>The hash keeps apart names that are too long or have characters that a config's name cannot.</summary>
     private static string NameOf(string origin)

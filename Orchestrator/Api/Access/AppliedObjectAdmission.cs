@@ -1,0 +1,33 @@
+using Orchestrator.Api.Services.Privileges;
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+using Orchestrator.Security.Access;
+using Orchestrator.Store;
+
+namespace Orchestrator.Api.Access;
+
+/// <summary>
+/// A stored PersistentVolume or ResourceQuota takes effect with the permissions of whoever applies manifests next.
+/// Storing one therefore needs the permission for that effect.
+/// </summary>
+internal static class AppliedObjectAdmission
+{
+    /// <exception cref="ApiException">the caller must not make the changes</exception>
+    public static void Admit(Caller caller, ImmutableArray<Change> changes)
+    {
+        foreach (var config in changes.Select(change => change.Value).OfType<Config>())
+        {
+            var kind = config.Labels.GetValueOrDefault(AppliedLabels.Origin)?.Split('/')[0];
+            if (kind == "PersistentVolume")
+                Require(new Permission(Verb.Use, HostNeeds.Mount), Namespaces.FromStored(config.Namespace));
+            else if (kind == "ResourceQuota")
+                Require(new Permission(Verb.Update, "namespace"), Namespaces.All);
+
+            void Require(Permission permission, string space)
+            {
+                if (!caller.Has(permission, space))
+                    throw ApiException.Forbidden($"{caller.Lacks(permission, space)}: needed to apply a {kind}");
+            }
+        }
+    }
+}
