@@ -51,7 +51,7 @@ internal sealed class KubernetesLabTests
                 + (await _cluster.RunAsync("stack", "logs", "--tail", "5", stack)).All);
     }
 
-    [Test, Order(1)]
+    [Test]
     public async Task The_textbook_session_works()
     {
         Assert.That(await RunAsync("apply", "-f", $"{Samples}/deployment.yaml"), Is.EqualTo("deployment.apps/nginx created"));
@@ -111,7 +111,7 @@ internal sealed class KubernetesLabTests
 
         Task WaitForAsync(int host, string path, string text) => Eventually.Get(
             $"{path} through the gateway of host{host}",
-            () => _cluster.Lab.ClientAsync("curl", "-sSm5", "-H", "Host: web.example.com", $"http://{Lab.Address(host)}{path}"),
+            () => _cluster.Lab.ClientAsync("curl", "-sSm5", "-H", "Host: web.example.com", $"http://{_cluster.Lab.Address(host)}{path}"),
             response => response.Output.StartsWith(text, StringComparison.Ordinal));
     }
 

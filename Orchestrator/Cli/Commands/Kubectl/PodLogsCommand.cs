@@ -2,6 +2,7 @@ using System.CommandLine;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Logs;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Kubectl;
 
@@ -41,7 +42,12 @@ internal static class PodLogsCommand
             return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, whole.Id), lines, [whole], ct);
         var pod = KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name)
             ?? throw name.NotFound("List the pods: swarmnet get pods");
-        var owner = await run.Api.GetServiceAsync((await run.Api.GetTaskAsync(pod.Id, ct)).ServiceId!, ct);
+        var task = await run.Api.GetTaskAsync(pod.Id, ct);
+        var owner = await run.Api.GetServiceAsync(task.ServiceId!, ct);
+        // In a crash loop, the pod is a replacement that has not started. The output is that of its predecessors.
+        if (task is { DesiredState: "ready", Labels: { } labels } && labels.ContainsKey(LabelNames.RestartReplaces))
+            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, owner.Id),
+                lines with { Task = ShownWords.Slot(task) ?? task.NodeId }, [owner], ct);
         return await LogView.ShowAsync(run, new LogTarget(LogScope.Task, pod.Id), lines, [owner], ct);
     }
 }
