@@ -6,7 +6,12 @@ namespace Orchestrator.Tests.Cli.Commands.Stacks;
 /// <summary>Public manifests and the samples, from the command line to a manager that has no agents and pulls nothing.</summary>
 public sealed class DeployedManifestsTests
 {
-    private static readonly Dictionary<string, string> Refusals = new();
+    private static readonly Dictionary<string, string> Refusals = new()
+    {
+        ["bookinfo"] = "bookinfo-gateway.yaml:1: Gateway bookinfo-gateway: is not supported",
+        ["minio"] = "StatefulSet/minio: EndpointSpec: duplicate published ports",
+        ["n8n"] = "n8n-deployment.yaml:75: .* Secret n8n-secret is not defined",
+    };
 
     private static IEnumerable<TestCaseData> Sets =>
         from parent in new List<string> { $"{Environment.GetEnvironmentVariable("SWARMNET_TEST_FILES")}/kubernetes", $"{Rules.SourceTree.RootDirectory}/samples/kubernetes" }

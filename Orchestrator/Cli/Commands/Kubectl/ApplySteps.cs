@@ -16,13 +16,14 @@ internal sealed class ApplySteps
     private readonly AppliedPlan _before;
     private readonly AppliedPlan _after;
     private readonly HashSet<string> _named;
+    private readonly IReadOnlyCollection<string> _deleted;
 
     /// <param name="deleted">origins</param>
     /// <exception cref="ComposeException">the objects are invalid, or others need those that are deleted</exception>
     public ApplySteps(
         string space, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
     {
-        _state = state;
+        (_state, _deleted) = (state, deleted);
         _named = [.. given.Select(one => KubeName.Of(one).Origin), .. deleted];
         var stored = StoredObject.In(state);
         _before = AppliedPlan.Of(space, stored, [], _ => true);
@@ -81,9 +82,17 @@ internal sealed class ApplySteps
                 && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
             RemovedNames = steps.RemovedNames.RemoveAll(name => !IsNamed(name.Spec.Labels)
                 && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
-            RemovedSecrets = steps.RemovedSecrets.RemoveAll(file => !IsNamed(file.Spec.Labels)),
-            RemovedConfigs = steps.RemovedConfigs.RemoveAll(file => !IsNamed(file.Spec.Labels)),
+            RemovedSecrets = Removed(steps.RemovedSecrets, state.Secrets),
+            RemovedConfigs = Removed(steps.RemovedConfigs, state.Configs),
         };
+
+        // A file of a deleted object is still in the translation if a workload refers to it by its key.
+        ImmutableArray<TaskFileDto> Removed(ImmutableArray<TaskFileDto> dropped, IReadOnlyList<TaskFileDto> all) =>
+        [
+            .. dropped.Where(file => IsNamed(file.Spec.Labels)).Union(all.Where(file =>
+                StackNames.Of(file.Spec.Labels) == StackNames.Applied
+                && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels)))),
+        ];
     }
 
     private static IEnumerable<string?> Storage(ServiceSpecDto spec) => spec.Mounts()
