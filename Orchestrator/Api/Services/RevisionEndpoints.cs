@@ -31,8 +31,10 @@ internal sealed class RevisionEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
-        return Respond.JsonAsync(
-            http, RevisionMapper.Write(state, service), WireJson.Default.IReadOnlyListRevisionDto);
+        var revisions = RevisionMapper.Write(state, service);
+        if (http.Number("spec", "revision") is { } number && state.Revision(service.Id, number) is { } asked)
+            revisions.Single(one => one.Number == number).Spec = ServiceSpecMapper.Write(asked.Spec);
+        return Respond.JsonAsync(http, revisions, WireJson.Default.IReadOnlyListRevisionDto);
     }
 
     private async Task PlanAsync(HttpContext http)

@@ -203,6 +203,7 @@ internal static class Catalog
             new("ui", "Open the web UI in a browser", CommandTopic.Observability) { Build = WebUiCommand.Build },
             new("top", "Show the resource usage of tasks", CommandTopic.Observability) { Build = TopCommand.Build },
             .. TaskAccessCommands.Entries,
+            .. Kubectl.KubectlCommands.Entries,
             .. ImageCommands.Entries,
             .. AccessEntries.All,
             IdentityProviders.IdentityProviderCommands.Entry,
