@@ -16,8 +16,4 @@ public static class WritableMounts
     /// <param name="order">as the service asked for it; null when it did not</param>
     public static bool NeedSingleWriter(TaskTemplate template, UpdateOrder? order) =>
         order != UpdateOrder.StartFirst && template.HasMounts() && Of(template).Any();
-
-    /// <inheritdoc cref="NeedSingleWriter(TaskTemplate, UpdateOrder?)"/>
-    public static bool NeedSingleWriter(ContainerSpec container, UpdateOrder? order) =>
-        order != UpdateOrder.StartFirst && !container.Mounts.IsEmpty && Of(container).Any();
 }
