@@ -58,7 +58,8 @@ lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,ClusterKeys}Tests
 lane gateway Integration.{Gateway,Certificate,Canary,NetworkPolicy}LabTests
 lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests \
-  {Namespace,SecurityContext,PushedImage,PortInference}LabTests Chaos.ChaosTests Page.{TeamPage,Terminal}Tests
+  {Namespace,SecurityContext,PushedImage,PortInference,Kubernetes,VolumeMove}LabTests \
+  Chaos.ChaosTests Page.{TeamPage,Terminal}Tests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
 filters[unit]=${unclaimed:1}

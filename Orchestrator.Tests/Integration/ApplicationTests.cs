@@ -123,6 +123,7 @@ internal sealed class ApplicationTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_engine_restart_loses_no_write()
     {
         await Lab.StopEngine(_postgresHost);

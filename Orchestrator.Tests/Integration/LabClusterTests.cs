@@ -147,6 +147,7 @@ internal sealed class LabClusterTests(Client client)
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_engine_that_hangs_crashes_and_restarts_marks_its_node_and_not_the_daemon()
     {
         await _cluster.Lab.HangEngine(2);

@@ -64,6 +64,7 @@ internal sealed class LoadedClusterTests(Client client)
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_update_whose_leader_is_killed_goes_on_and_loses_no_request()
     {
         var killed = await LeaderAsync(_cluster.Manager);

@@ -183,6 +183,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task One_of_three_carries_on_by_force_and_the_others_come_back_as_new_members_only()
     {
         var (kept, first, second) = (_managers[0], _managers[1], _managers[2]);

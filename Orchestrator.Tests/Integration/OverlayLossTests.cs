@@ -179,6 +179,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Other_peoples_firewalls_are_lived_with_and_flushed_rules_come_back()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1");

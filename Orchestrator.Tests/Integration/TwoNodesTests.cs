@@ -45,6 +45,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Waiting_for_a_drained_node_tells_what_keeps_its_tasks_until_the_deadline()
     {
         (await _manager.SwarmnetAsync("service", "create", "--quiet", "--name", "bound", "--constraint",

@@ -74,6 +74,7 @@ internal sealed class VolumeLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_volume_plugin_that_starts_after_the_engine_is_found()
     {
         var data = Directory.CreateDirectory(Path.Combine(Lab.Directory, "late")).FullName;

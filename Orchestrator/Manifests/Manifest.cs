@@ -44,8 +44,9 @@ public sealed class Manifest
         string[] holders = ["data", "stringData", "binaryData"];
         var keys = holders.SelectMany(holder => (Body.Find(holder) as YamlMap)?.Entries ?? [])
             .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Place));
-        var body = holders.Aggregate(Body, (map, holder) => map.Without(holder))
-            .With(StoredKeys, new YamlList([.. keys], Place));
+        // A misspelled field may hold values too.
+        var identity = Body.Entries.Where(entry => entry.Key is "apiVersion" or "kind" or "metadata");
+        var body = new YamlMap([.. identity], Place).With(StoredKeys, new YamlList([.. keys], Place));
         if (Body.Find("metadata") is not YamlMap metadata || metadata.Find("annotations") is not YamlMap annotations)
             return body;
         // Other annotations may repeat the values, as kubectl's copy of the last applied object does.

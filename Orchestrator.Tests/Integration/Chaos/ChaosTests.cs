@@ -21,7 +21,11 @@ internal sealed class ChaosTests
             await _group.DisposeAsync();
     }
 
-    [TestCaseSource(typeof(Fault), nameof(Fault.All))]
+    /// <summary>The faults that mostly wait for timeouts run only in the long tier.</summary>
+    private static IEnumerable<TestCaseData> Faults => Fault.All.Select(fault =>
+        $"{fault}" is "freeze" or "disk-delay" or "deaf-leader" ? new TestCaseData(fault).SetCategory("Long") : new(fault));
+
+    [TestCaseSource(nameof(Faults))]
     public async Task No_acknowledged_write_is_lost_and_none_counts_twice(Fault fault)
     {
         fault.Require();

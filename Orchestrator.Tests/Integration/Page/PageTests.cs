@@ -260,6 +260,7 @@ internal sealed class PageTests
 
     /// <summary>A browser has six connections for all pages of a host.</summary>
     [Test]
+    [Category("Long")]
     public async Task Many_tabs_with_logs_leave_connections_for_the_one_that_is_seen()
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("talk", 1, "sh", "-c", Talk));

@@ -47,7 +47,10 @@ internal static class NamespaceTranslation
         if (definition?.Labels.GetValueOrDefault(Enforce) is not (null or "privileged"))
             definition.Root["metadata"]["labels"][Enforce].Error("is not supported: the roles of users limit host "
                 + "access instead. Remove the label");
-        return new NamespacePlan(set.Namespace, stack) { IsDefined = definition is not null, Quota = Quotas.Of(set) };
+        return new NamespacePlan(set.Namespace, stack)
+        {
+            IsDefined = definition is not null, Quota = ResourceQuotas.Of(set),
+        };
     }
 
     private static void AddWorkloads(ObjectSet set)

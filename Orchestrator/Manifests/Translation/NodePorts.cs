@@ -15,6 +15,9 @@ internal sealed class NodePorts
         if (set.Workloads.Exists(workload => workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)))
             foreach (var port in (uint[])[GatewayRules.HttpPort, GatewayRules.HttpsPort])
                 ports._owners[("tcp", port)] = "the gateway";
+        foreach (var workload in set.Workloads)
+            foreach (var port in workload.Ports)
+                ports._owners[(port.Protocol!, port.PublishedPort)] = $"the hostPort of {workload.Source.Name}";
         foreach (var service in services)
             if (service.Source.Spec["type"].Text is "NodePort" or "LoadBalancer")
                 ports.Add(service);

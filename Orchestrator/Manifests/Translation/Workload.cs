@@ -73,6 +73,9 @@ internal sealed class Workload
     /// <summary>The number of replicas, for percentages.</summary>
     public long Replicas { get; set; } = 1;
 
+    /// <summary>Of its autoscaler.</summary>
+    public long? MinReplicas { get; set; }
+
     /// <returns>null if no container has a port of that name</returns>
     public long? FindPort(string text) => FindPort(text, Containers);
 
@@ -101,6 +104,6 @@ internal sealed class Workload
         Service.Labels = set.LabelsOf(Source).SetItems(Options.Labels)
             .SetItem(StackLabels.Image, task.ContainerSpec?.Image ?? "");
         Service.EndpointSpec = new EndpointSpecDto { Ports = Ports.Count > 0 ? Ports : null };
-        return new PlannedService(Source.Name, Service, Source.Root.Place);
+        return new PlannedService(Source.Name, Service, Source.Root.Place) { MinReplicas = (ulong?)MinReplicas };
     }
 }

@@ -42,9 +42,10 @@ internal static class WorkloadModes
                 spec["selector"].Error("does not match spec.template.metadata.labels");
         }
         var replicas = kind == "Pod" ? 1 : spec["replicas"].Number;
-        if (replicas != 0 && MinReplicas(workload.Source, set) is { } least)
-            replicas = Math.Max(replicas ?? 0, least);
-        workload.Replicas = replicas ?? 1;
+        workload.MinReplicas = replicas == 0 ? null : MinReplicas(workload.Source, set);
+        if (replicas < workload.MinReplicas)
+            replicas = workload.MinReplicas;
+        workload.Replicas = replicas ?? workload.MinReplicas ?? 1;
         workload.Service.Mode = kind == "DaemonSet"
             ? new ServiceModeDto { Global = new() }
             : new ServiceModeDto { Replicated = new() { Replicas = (ulong?)replicas } };

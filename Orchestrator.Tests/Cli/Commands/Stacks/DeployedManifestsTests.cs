@@ -9,8 +9,6 @@ public sealed class DeployedManifestsTests
     private static readonly Dictionary<string, string> Refusals = new()
     {
         ["bookinfo"] = "bookinfo-gateway.yaml:1: Gateway bookinfo-gateway: is not supported",
-        ["minio"] = "StatefulSet/minio: EndpointSpec: duplicate published ports",
-        ["n8n"] = "n8n-deployment.yaml:75: .* Secret n8n-secret is not defined",
     };
 
     private static IEnumerable<TestCaseData> Sets =>

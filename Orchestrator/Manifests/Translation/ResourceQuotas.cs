@@ -4,7 +4,7 @@ using Orchestrator.Manifests.Schema;
 namespace Orchestrator.Manifests.Translation;
 
 /// <summary>Combines the ResourceQuotas of a namespace. The lowest value of each resource applies.</summary>
-internal static class Quotas
+internal static class ResourceQuotas
 {
     public static QuotaDto? Of(ObjectSet set)
     {
