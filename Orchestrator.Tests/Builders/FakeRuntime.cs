@@ -108,6 +108,8 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
         return id;
     }
 
+    public Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
+
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
         await CallAsync($"start {containerId}", ct);

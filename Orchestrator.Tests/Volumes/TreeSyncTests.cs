@@ -230,7 +230,7 @@ public sealed class TreeSyncTests
     {
         using var root = TreeCalls.OpenRoot(target ?? Target);
         using var input = new BinaryReader(new MemoryStream(pass));
-        new TreeReceiver(root, input, _ => { }).Run(CancellationToken.None);
+        new TreeReceiver(root, input, _ => { }).Run();
     }
 
     /// <summary>Until the file system's coarse clock has passed every earlier change.</summary>

@@ -1,7 +1,9 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api;
 using Orchestrator.Api.Volumes.Moves;
+using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 using static Orchestrator.Tests.Volumes.VolumeCluster;
@@ -159,6 +161,138 @@ public sealed class VolumeMoveTests
         _moves.Run();
         Assert.That((_moves.Move.Phase, _moves.Move.Attempts), Is.EqualTo((VolumeMovePhase.Failed, 0)));
         Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Empty);
+
+        Assert.That(RefusalOf(() => Cluster.Write("data", writes => writes.Remove(null, onlyStale: true))), Does.Contain("no such copy"));
+        Cluster.Write("data", writes => writes.Remove(Cluster.State.Nodes["b"], onlyStale: true, "data"));
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Not.Empty);
+    }
+
+    [Test]
+    public void The_new_copy_is_kept_if_the_source_may_be_lost(
+        [Values("down", "removed", "unreadable", "deleted", "cancelled")] string fault)
+    {
+        var db = Cluster.CreateOnA("db", Named("data"));
+        _moves.Start("data", "b");
+        _moves.Run(until: VolumeMovePhase.Finishing);
+        _moves.CompleteSteps();
+        if (fault == "removed")
+            Cluster.Plane.Apply(Change.Delete(Cluster.State.Nodes["a"]));
+        else if (fault == "unreadable")
+            FailTransfer("a");
+        else if (fault == "deleted")
+            Cluster.Report("a", _ => new());
+        else
+            Cluster.Plane.SetNodeState("a", NodeState.Down);
+        if (fault == "cancelled")
+            Cluster.Plane.Apply([.. MoveRequests.Cancel(Cluster.State, "data", null, Cluster.Plane.Now)]);
+        _moves.Decide();
+        Cluster.Plane.Advance(TimeSpan.FromMinutes(11));
+        _moves.Decide();
+        Assert.That(_moves.Move.Message, Does.EndWith("copy on node b was kept"));
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Warning, Does.EndWith("reset --node b --copy data data"));
+
+        Cluster.Write("data", writes => writes.ResetTo(Cluster.State.Nodes["b"], "data"));
+        Assert.That(Cluster.NodesOf(db), Is.EqualTo("b"));
+    }
+
+    [Test]
+    public void A_volume_that_only_a_sidecar_mounts_moves_with_its_pod()
+    {
+        var sidecar = new PodContainer { Name = "log", Kind = PodContainerKind.Sidecar, Container = new() { Image = "app:1", Mounts = [Named("data")] } };
+        var web = Cluster.CreateOnA("web", Named("data"), spec => spec with
+        {
+            Template = Mounting(spec).Template with { Pod = new() { Containers = [sidecar] } },
+        });
+        var copy = Cluster.State.Volumes.Values.Single();
+        Cluster.AddToEngine("a", "data", copy.Id);
+        Cluster.AddToEngine("b", "data");
+        _moves.Start("data", "b");
+        _moves.Run(until: VolumeMovePhase.Finishing);
+        Assert.That(Cluster.NodesOf(web), Is.Empty);
+        _moves.Run();
+        Assert.That((Cluster.NodesOf(web), _moves.Move.Phase), Is.EqualTo(("b", VolumeMovePhase.Completed)));
+        var mount = Cluster.AssignmentOf(Cluster.Plane.Running(web).Single()).Template.Pod!.Containers[0].Container.Mounts[0];
+        Assert.That(mount.Source, Does.Match("^data-.{8}$"));
+    }
+
+    [Test]
+    public void After_a_failed_move_the_task_returns_to_a_full_disk_without_any_history(
+        [Values(Availability.Active, Availability.Pause)] Availability source)
+    {
+        var cluster = Cluster.State.Cluster!;
+        Cluster.Plane.Apply(Change.Update(cluster with { Spec = cluster.Spec with { TaskHistoryLimit = 0 } }));
+        var db = Cluster.CreateOnA("db", Named("data"));
+        Cluster.Set(source, "a");
+        Cluster.Plane.ChangeNode("a", node => node with
+        {
+            Description = node.Description with { EngineLabels = StringMap.Empty.Add(LabelNames.DiskFull, "full") },
+        });
+        _moves.Start("data", "b");
+        _moves.Run(until: VolumeMovePhase.Finishing);
+        FailTransfer("b");
+        _moves.Run();
+        Assert.That(Cluster.NodesOf(db), Is.EqualTo("a"));
+        Assert.That(Cluster.State.TasksOf(db).Values.Select(task => task.Desired), Is.EqualTo([TaskState.Running]));
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Not.Empty);
+    }
+
+    [Test]
+    public void Slots_that_were_scaled_away_need_no_room_on_the_target()
+    {
+        var db = Cluster.CreateOnA("db", Named("data"));
+        Cluster.Scale(db, 2);
+        Cluster.Scale(db, 1);
+        Cluster.Update(db, spec => spec with { Template = spec.Template with { Placement = new() { MaxReplicasPerNode = 1 } } });
+        Assert.That(Cluster.State.Volumes.Values.Single().Slots, Has.Length.EqualTo(2));
+        _moves.Start("data", "b");
+        _moves.Run();
+        Assert.That(Cluster.NodesOf(db), Is.EqualTo("b"));
+    }
+
+    [Test]
+    public void A_new_drain_with_the_same_request_tries_again()
+    {
+        var db = Cluster.CreateOnA("db", Named("data"));
+        _moves.Drain("a");
+        _moves.Run(until: VolumeMovePhase.Copying);
+        Cluster.Set(Availability.Active, "a");
+        _moves.Run();
+        _moves.Drain("a");
+        _moves.Run();
+        Assert.That(Cluster.NodesOf(db), Does.Match("^[bc]$"));
+    }
+
+    [TestCase(1, true)]
+    [TestCase(2, false)]
+    public void A_drain_tries_each_target_once(int failures, bool hasMoved)
+    {
+        var db = Cluster.CreateOnA("db", Named("data"));
+        _moves.Drain("a");
+        for (var failure = 0; failure < failures; failure++)
+        {
+            _moves.Run(until: VolumeMovePhase.Copying);
+            FailTransfer(_moves.Move.TargetName);
+        }
+        _moves.Run();
+        var drain = VolumeMoveMapper.DrainOf(Cluster.State, Cluster.State.Nodes["a"]);
+        Assert.That(drain.Moves.Select(move => move.To), Is.Unique.And.Contain("b").And.Contain("c"));
+        Assert.That(drain.Remaining, Is.Empty);
+        Assert.That((Cluster.NodesOf(db) != "a", MoveWatcher.HaveAllMoved(drain.Moves)), Is.EqualTo((hasMoved, hasMoved)));
+    }
+
+    [TestCase("a", NodeState.Down)]
+    [TestCase("bc", NodeState.Unknown)]
+    public void A_drain_waits_a_limited_time_for_its_nodes(string nodes, NodeState state)
+    {
+        Cluster.CreateOnA("db", Named("data"));
+        foreach (var node in nodes)
+            Cluster.Plane.SetNodeState($"{node}", state);
+        _moves.Drain("a");
+        _moves.Decide();
+        Assert.That(MoveRequests.AllIn(Cluster.State), Is.Empty);
+        Cluster.Plane.Advance(TimeSpan.FromMinutes(11));
+        _moves.Decide();
+        Assert.That(_moves.Move.Phase, Is.EqualTo(VolumeMovePhase.Failed));
     }
 
     [Test]
@@ -257,7 +391,7 @@ public sealed class VolumeMoveTests
             Write();
         }
         Assert.That(Cluster.NodesOf(db), Has.Length.EqualTo(1));
-        Assert.That(Cluster.State.Volumes.Values.Where(copy => copy.Hold is not null || copy is { IsIncomplete: true, Removal: "" }), Is.Empty);
+        Assert.That(Cluster.State.Volumes.Values.Where(copy => copy.Hold is not null || copy is { IsIncomplete: true, Removal: "", Warning: "" }), Is.Empty);
 
         void Decide(bool isConfirmed, bool isApplied)
         {
@@ -305,6 +439,9 @@ public sealed class VolumeMoveTests
             }
         }
     }
+
+    private void FailTransfer(string node) => _moves.Transfers[_moves.Move.Id] =
+        _moves.Transfers[_moves.Move.Id] with { Error = "fault", IsFatal = true, FailedNode = new(node) };
 
     private static string RefusalOf(Action request) => Assert.Throws<ApiException>(() => request())!.Message;
 }

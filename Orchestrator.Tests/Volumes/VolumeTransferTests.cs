@@ -6,6 +6,7 @@ using Orchestrator.Api;
 using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
+using Orchestrator.Runtime.TreeSync;
 using Orchestrator.Serialization;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Consensus;
@@ -54,6 +55,7 @@ public sealed class VolumeTransferTests
         await using var transfer = Open();
         var status = await RunAsync(transfer, TransferCommand.Start);
         Assert.That(status.IsFatal);
+        Assert.That(status.FailedNode, Is.EqualTo(new NodeId("b")));
         Assert.That(status.Error, Does.StartWith("node b: not enough disk space"));
     }
 
@@ -64,6 +66,31 @@ public sealed class VolumeTransferTests
         await RunAsync(transfer, TransferCommand.Start, TransferCommand.Pass);
         _nodes.User = "shell";
         Assert.That((await RunAsync(transfer, TransferCommand.FinalPass)).Error, Does.StartWith("node a: container shell uses"));
+    }
+
+    [Test]
+    public void A_walk_reports_progress_for_each_file()
+    {
+        using var root = TreeCalls.OpenRoot(_folder.Child("source"));
+        using var summary = new TreeSummary();
+        var reports = 0;
+        summary.AddTree(root, _ => reports++);
+        Assert.That(reports, Is.EqualTo(2));
+    }
+
+    [Test]
+    public void A_blocking_call_reports_progress()
+    {
+        var clock = new FakeTimeProvider();
+        using var wire = new MemoryStream();
+        using var channel = new TransferChannel(wire, clock, CancellationToken.None);
+        channel.KeepAliveDuring(() =>
+        {
+            clock.Advance(TimeSpan.FromMinutes(1));
+            Assert.That(SpinWait.SpinUntil(() => wire.Length > 0, TimeSpan.FromMinutes(1)));
+        });
+        wire.Position = 0;
+        Assert.That(channel.Receive().Kind, Is.EqualTo(VolumeFrameKind.Progress));
     }
 
     private static async Task<TransferStatus> RunAsync(TransferRelay transfer, params TransferCommand[] commands)

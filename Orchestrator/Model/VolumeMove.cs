@@ -49,8 +49,12 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(16)] public bool IsCancelRequested { get; init; }
 
-    /// <summary>The <see cref="Draining.MoveRequestOf"/> that started it; empty if a user did.</summary>
+    /// <summary>The <see cref="Draining.MoveRequestOf"/> that started it; empty if a user did, or if both the move and
+    /// that request are over.</summary>
     [Key(17)] public string Drain { get; init; } = "";
+
+    /// <summary>It failed because of its target, so a drain tries another node.</summary>
+    [Key(18)] public bool IsTargetFault { get; init; }
 
     public string Key => Id;
 

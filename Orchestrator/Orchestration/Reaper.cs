@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 
 namespace Orchestrator.Orchestration;
@@ -32,9 +33,14 @@ internal static class Reaper
         // Why one has failed is worth more than that another was replaced.
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in bestFirst.Skip(limit - wanted.Count()))
-            if (IsHistory(old))
+            if (IsHistory(old) && !IsNeededForReturn(plan, old, wanted))
                 plan.Delete(old);
     }
+
+    /// <summary><see cref="VolumeDrains.MayReturn"/> reads the row until the replacement is placed.</summary>
+    private static bool IsNeededForReturn(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
+        wanted.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
+        && VolumeHolds.HasStopped(plan.State, old);
 
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;
 

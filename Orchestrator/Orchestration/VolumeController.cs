@@ -42,7 +42,9 @@ public sealed class VolumeController : IController
         var node = state.Node(new NodeId(key));
         foreach (var volume in state.VolumesOn(new NodeId(key)))
         {
-            if (VolumeHolds.IsAbandoned(state, volume))
+            if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
+                VolumeHolds.Keep(draft, volume);
+            else if (VolumeHolds.IsAbandoned(state, volume))
                 VolumeHolds.Release(draft, volume);
             else if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
             {

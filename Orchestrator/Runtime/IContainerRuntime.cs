@@ -30,7 +30,7 @@ public interface IContainerRuntime : IAsyncDisposable
     Task StartAsync(string containerId, CancellationToken ct);
 
     /// <summary>Starts a sidecar again after it has exited. It keeps its id, its mounts and its log.</summary>
-    Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
+    Task RestartAsync(string containerId, CancellationToken ct);
 
     /// <summary>
     /// Stop signal, then kill after the grace period; does nothing when it has ended. Completes when it has.

@@ -120,8 +120,10 @@ internal sealed class SchedulingRun(
 
     private bool Takes(Candidate node, ServiceTask task, SpecialNodes group) =>
         NodeFilters.All.FirstRefusal(group, node) is not { } refusal
-        || (refusal.Name == "ready" && VolumeDrains.MayReturn(state, node.Node, task)
-            && NodeFilters.All.Remove(refusal).PassAll(group, node));
+        || (IsWaivedOnReturn(refusal) && VolumeDrains.MayReturn(state, node.Node, task)
+            && NodeFilters.All.RemoveAll(IsWaivedOnReturn).PassAll(group, node));
+
+    private static bool IsWaivedOnReturn(NodeFilter filter) => filter.Name is "ready" or "disk";
 
     /// <summary>
     /// The slot's last node is worth waiting for: it has only missed a heartbeat, or the task's own predecessor is in

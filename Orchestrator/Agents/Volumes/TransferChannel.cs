@@ -12,9 +12,15 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     /// <summary>Longer than any limit of the manager, which normally ends a stalled transfer.</summary>
     private static readonly TimeSpan StallLimit = TimeSpan.FromHours(2);
 
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A call that blocks for longer has hung, and must count as a stall.</summary>
+    private static readonly TimeSpan KeepAliveLimit = TimeSpan.FromMinutes(30);
+
     private readonly byte[] _unsent = new byte[VolumeTransferFrame.MaxDataBytes];
     private int _unsentLength;
     private ReadOnlyMemory<byte> _unread;
+    private long _reportedAt;
 
     public override bool CanRead => true;
 
@@ -36,6 +42,32 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
 
     /// <summary>Overtakes data that was not flushed.</summary>
     public void Send(VolumeTransferFrame frame) => Wait(SendAsync(frame));
+
+    /// <summary>Shows the manager that the step has not stalled. Throws if the attempt has ended.</summary>
+    public void ReportProgress(long bytes)
+    {
+        ct.ThrowIfCancellationRequested();
+        if (clock.GetElapsedTime(_reportedAt) < ProgressInterval)
+            return;
+        _reportedAt = clock.GetTimestamp();
+        Send(new() { Kind = VolumeFrameKind.Progress, Bytes = bytes });
+    }
+
+    /// <summary>Reports progress during a blocking call, which must not use this channel.</summary>
+    public void KeepAliveDuring(Action call)
+    {
+        using var timer = new PeriodicTimer(ProgressInterval, clock);
+        var reports = KeepAliveAsync(timer);
+        try
+        {
+            call();
+        }
+        finally
+        {
+            timer.Dispose();
+            Wait(reports);
+        }
+    }
 
     public VolumeTransferFrame Receive() => Wait(FrameStream.ReadFrameAsync<VolumeTransferFrame>(
         stream, VolumeTransferFrame.MaxBytes, ct).AsTask()) ?? throw new EndOfStreamException();
@@ -91,6 +123,14 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
     public override void SetLength(long value) => throw new NotSupportedException();
+
+    private async Task<bool> KeepAliveAsync(PeriodicTimer timer)
+    {
+        var start = clock.GetTimestamp();
+        while (await timer.WaitForNextTickAsync(ct) && clock.GetElapsedTime(start) < KeepAliveLimit)
+            await SendAsync(new() { Kind = VolumeFrameKind.Progress });
+        return true;
+    }
 
     private async Task<bool> SendAsync(VolumeTransferFrame frame)
     {

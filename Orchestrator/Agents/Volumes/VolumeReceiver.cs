@@ -26,15 +26,17 @@ internal sealed class VolumeReceiver(
             throw new InvalidDataException("the transfer did not begin with its start command");
         _directories = channel.Wait(host.PrepareAsync(request, ct));
         // Opened once: a later volume of the same name is out of this attempt's reach.
-        var roots = new List<SafeFileHandle>();
+        var (roots, readable) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
         try
         {
             roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
+            readable.AddRange(roots.Select(TreeCalls.OpenForReading));
             Describe(roots, start);
             for (var isFinal = false; !isFinal;)
             {
                 foreach (var root in roots)
-                    isFinal = new TreeReceiver(root, channel.Reader, Report).Run(ct);
+                    isFinal = new TreeReceiver(root, channel.Reader, Report).Run();
+                channel.KeepAliveDuring(() => readable.ForEach(TreeCalls.FlushFileSystem));
                 foreach (var volume in isFinal ? request.Volumes : [])
                     channel.Wait(host.LocateUnusedAsync(volume, ct));
                 channel.Send(Done);
@@ -42,25 +44,26 @@ internal sealed class VolumeReceiver(
         }
         finally
         {
-            roots.ForEach(root => root.Dispose());
+            foreach (var handle in roots.Concat(readable))
+                handle.Dispose();
         }
     }
 
     private void Describe(List<SafeFileHandle> roots, VolumeTransferFrame start)
     {
         using var present = new TreeSummary();
-        roots.ForEach(root => present.AddTree(root, ct));
+        roots.ForEach(root => present.AddTree(root, _ => channel.ReportProgress(0)));
         var files = start.Files - present.Files;
         RequireSpace(start.Bytes - present.Bytes + (files * BytesPerFile), files);
         foreach (var root in roots)
-            TreeSender.Describe(root, channel.Writer, host.Clock, _ => ct.ThrowIfCancellationRequested());
+            TreeSender.Describe(root, channel.Writer, host.Clock, _ => channel.ReportProgress(0));
         channel.Flush();
         channel.Send(Done);
     }
 
     private void Report(int bytes)
     {
-        ct.ThrowIfCancellationRequested();
+        channel.ReportProgress(0);
         if ((_unchecked += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)
             return;
         _unchecked = 0;

@@ -16,10 +16,7 @@ internal sealed class VolumeSender(
 
     private const int DataBytesPerIndexByte = 1000;
 
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
-
     private long _bytesRead;
-    private long _reportedAt;
 
     public void Run()
     {
@@ -51,7 +48,7 @@ internal sealed class VolumeSender(
         foreach (var volume in volumes)
         {
             using var root = TreeCalls.OpenRoot(channel.Wait(host.LocateAsync(volume, ct)));
-            summary.AddTree(root, ct);
+            summary.AddTree(root, Report);
         }
         // Filling this disk would stop the daemon.
         var needed = (summary.Files * IndexBytesPerFile) + (summary.Bytes / DataBytesPerIndexByte);
@@ -79,13 +76,5 @@ internal sealed class VolumeSender(
             channel.Wait(host.LocateUnusedAsync(volume, ct));
     }
 
-    private void Report(int bytes)
-    {
-        ct.ThrowIfCancellationRequested();
-        _bytesRead += bytes;
-        if (host.Clock.GetElapsedTime(_reportedAt) < ProgressInterval)
-            return;
-        _reportedAt = host.Clock.GetTimestamp();
-        channel.Send(new() { Kind = VolumeFrameKind.Progress, Bytes = _bytesRead });
-    }
+    private void Report(int bytes) => channel.ReportProgress(_bytesRead += bytes);
 }

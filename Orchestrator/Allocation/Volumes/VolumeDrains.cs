@@ -13,12 +13,12 @@ internal static class VolumeDrains
             shared => state.Task(shared.TaskId) is { } owner && Keeps(state, node, owner)));
 
     /// <summary>
-    /// A task whose data is on this node may be placed there despite the node's availability. Otherwise a backup or a
-    /// failed move would leave it stopped.
+    /// A task whose data is on this node may be placed there despite the node's availability or a full disk.
+    /// Otherwise a backup or a failed move would leave it stopped.
     /// </summary>
     public static bool MayReturn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (Keeps(state, node, task)
-            || (node.Spec.Availability == Availability.Pause && task.Restart is { } restart
+            || (node.Spec.Availability != Availability.Drain && task.Restart is { } restart
                 && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
                 && VolumeHolds.HasStopped(state, old)));
 

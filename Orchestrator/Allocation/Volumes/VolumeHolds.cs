@@ -69,6 +69,16 @@ internal static class VolumeHolds
         Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
     });
 
+    /// <summary>Releases a copy of a move without deleting it: it may be all that is left of the data.</summary>
+    public static Volume Keep(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    {
+        Hold = null,
+        Warning = !copy.IsIncomplete ? copy.Warning
+            : $"Docker volume {copy.EngineName} on node {copy.Hostname} is left from an unfinished move, and may be "
+                + "partial. If the source is lost, select it with swarmnet volume reset "
+                + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
+    });
+
     /// <summary>The operation that holds the copy is gone or over.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
         && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation) is null or IVolumeOperation { IsOver: true };

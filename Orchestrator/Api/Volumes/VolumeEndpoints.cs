@@ -19,9 +19,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         routes.MapGet("/swarmnet/v1/volumes", ListAsync).Requires(Verb.Read, "volume");
         routes.MapGet("/swarmnet/v1/volumes/{name}", InspectAsync).Requires(Verb.Read, "volume");
-        routes.MapDelete("/swarmnet/v1/volumes/{name}",
-            http => WriteAsync(http, (writes, node) => writes.Remove(node, http.Flag("stale"))))
-            .Requires(Verb.Delete, "volume");
+        routes.MapDelete("/swarmnet/v1/volumes/{name}", RemoveAsync).Requires(Verb.Delete, "volume");
         routes.MapPost("/swarmnet/v1/volumes/{name}/reset", ResetAsync).Requires(Verb.Update, "volume");
         routes.MapPost("/swarmnet/v1/volumes/{name}/move", MoveAsync).Requires(Verb.Update, "volume");
         routes.MapPost("/swarmnet/v1/volumes/{name}/move/cancel", CancelMoveAsync).Requires(Verb.Update, "volume");
@@ -70,6 +68,11 @@ internal sealed class VolumeEndpoints(ApiContext context)
         ClusterLevel.Require(manager, Formats.Pods, "volume moves");
         return manager;
     }
+
+    private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
+        !http.Request.Query.ContainsKey("copy") ? writes.Remove(node, http.Flag("stale"))
+        : node is null ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
+        : writes.Remove(node, onlyStale: true, http.Argument("copy")));
 
     private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
         node is not null ? writes.ResetTo(node, http.Argument("copy"))

@@ -16,10 +16,14 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
 
     /// <summary>Requests the deletion of the data. A row goes when its node has confirmed the deletion.</summary>
     /// <param name="node">null: on all nodes</param>
-    public IEnumerable<Change> Remove(Node? node, bool onlyStale)
+    /// <param name="onlyStale">skips the incomplete copies that were kept, which may have the newest data</param>
+    /// <param name="incomplete">engine name of the one incomplete copy to delete; null for the default</param>
+    public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null)
     {
-        var copies = _draft.CopiesOf(name)
-            .Where(copy => (node is null || copy.NodeId == node.Id) && (copy.IsStale || !onlyStale)).ToArray();
+        var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
+            .Where(copy => incomplete is not null
+                ? copy.IsIncomplete && copy.EngineName == incomplete
+                : !onlyStale || (copy.IsStale && copy is not { IsIncomplete: true, Hold: null })).ToArray();
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
                 $"volume {_shown} has no such copy: see swarmnet volume ls");

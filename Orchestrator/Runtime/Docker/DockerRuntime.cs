@@ -93,6 +93,8 @@ public sealed class DockerRuntime(
         return id;
     }
 
+    public Task RestartAsync(string containerId, CancellationToken ct) => StartAsync(containerId, ct);
+
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
         if (!_owned.IsComplete(containerId))

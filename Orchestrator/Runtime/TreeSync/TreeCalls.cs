@@ -106,11 +106,9 @@ internal static partial class TreeCalls
     public static void WriteBack(SafeFileHandle file) =>
         Check(SyncFileRange(Number(file), 0, 0, WriteAndWait), "write back");
 
-    public static void FlushFileSystem(SafeFileHandle directory)
-    {
-        using var readable = OpenForReading(directory);
+    /// <param name="readable">opened before the first write, because only later write errors are reported</param>
+    public static void FlushFileSystem(SafeFileHandle readable) =>
         Check(SyncFileSystem(Number(readable)), "flush the file system");
-    }
 
     /// <returns>false if the file system has no holes</returns>
     public static bool PunchHole(SafeFileHandle file, long offset, int length) =>

@@ -6,15 +6,16 @@ namespace Orchestrator.Runtime.TreeSync;
 /// Applies the instructions of a <see cref="TreeSender"/> to a tree that nothing else writes to. Whatever the input,
 /// it changes nothing outside that tree: it resolves single names only, and follows no link. Synchronous.
 /// </summary>
-/// <param name="progress">called for each instruction with the bytes to be written; throws to end the pass</param>
+/// <param name="progress">called for each instruction and each verified file with the bytes to be written; throws to
+/// end the pass</param>
 internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Action<int> progress)
 {
     private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];
     private readonly List<string> _path = [];
 
-    /// <summary>Applies one pass and makes it durable.</summary>
+    /// <summary>Applies one pass. The caller flushes the file system.</summary>
     /// <returns>whether it was the final pass, after which the tree was verified</returns>
-    public bool Run(CancellationToken ct)
+    public bool Run()
     {
         try
         {
@@ -28,11 +29,10 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         if (isFinal)
         {
             using var summary = new TreeSummary();
-            summary.AddTree(root, ct);
+            summary.AddTree(root, progress);
             if (summary.Digest != digest)
                 throw new IOException("the names, sizes, owners or modes in the copy differ from the source");
         }
-        TreeCalls.FlushFileSystem(root);
         return isFinal;
     }
 

@@ -17,7 +17,8 @@ internal sealed class TreeSummary : IDisposable
 
     public UInt128 Digest => BinaryPrimitives.ReadUInt128LittleEndian(_hash.GetCurrentHash());
 
-    public void AddTree(SafeFileHandle root, CancellationToken ct) => AddTree(root, 0, "", ct);
+    /// <param name="progress">called for each file with 0 bytes; throws to end the walk</param>
+    public void AddTree(SafeFileHandle root, Action<int> progress) => AddTree(root, 0, "", progress);
 
     public void Add(int depth, string name, TreeStatus status)
     {
@@ -31,9 +32,9 @@ internal sealed class TreeSummary : IDisposable
 
     public void Dispose() => _hash.Dispose();
 
-    private void AddTree(SafeFileHandle file, int depth, string name, CancellationToken ct)
+    private void AddTree(SafeFileHandle file, int depth, string name, Action<int> progress)
     {
-        ct.ThrowIfCancellationRequested();
+        progress(0);
         TreeWire.RequireDepth(depth);
         var status = TreeCalls.StatusOf(file);
         Add(depth, name, status);
@@ -41,7 +42,7 @@ internal sealed class TreeSummary : IDisposable
         {
             using var child = TreeCalls.Find(file, childName);
             if (child is not null)
-                AddTree(child, depth + 1, childName, ct);
+                AddTree(child, depth + 1, childName, progress);
         }
     }
 }

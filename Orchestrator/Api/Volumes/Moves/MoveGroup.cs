@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 
@@ -102,6 +103,12 @@ internal sealed class MoveGroup
         foreach (var task in _successors.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
         {
             var revision = state.Revision(task.ServiceId, task.Revision)!;
+            if (IsScaledAway(task))
+            {
+                if (!PlacementFit.Allows(target, revision.Spec))
+                    return $"node {name} does not meet the placement constraints of service {revision.Spec.Name}";
+                continue;
+            }
             if (new Explainer(state, _now).VerdictOf(revision, target, task) is RefusingNode refusal)
                 return $"node {name} cannot take task {state.NameOf(task)} ({refusal.Detail}): {refusal.Remedy}";
             if (!revision.Spec.Mode.IsJob)
@@ -113,6 +120,11 @@ internal sealed class MoveGroup
     private static StateSnapshot After(StateSnapshot state, ImmutableArray<Change> changes) =>
         StateStore.After(state, new Transaction { Changes = changes }, out var refusal)
         ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
+
+    /// <summary>The slot keeps its data, but needs no resources or ports.</summary>
+    private bool IsScaledAway(ServiceTask successor) => !_state.SpecOf(successor).Mode.IsJob
+        && !_state.TasksOf(successor.ServiceId).Values.Any(
+            task => task.Slot == successor.Slot && task.Desired <= TaskState.Complete);
 
     private IEnumerable<ServiceTask> RunningTasks() =>
         _copies.SelectMany(copy => VolumeHolds.UsersOf(_state, copy)).DistinctBy(task => task.Id);

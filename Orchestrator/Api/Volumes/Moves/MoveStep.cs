@@ -194,13 +194,36 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
 
     private MoveDecision End(VolumeMovePhase phase, string message)
     {
+        var isSourceIntact = IsSourceIntact();
+        // Nothing is written to the target before the first attempt.
+        var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
         foreach (var copy in Sources.Concat(Targets))
-            VolumeHolds.Release(_draft, copy);
-        return new([Update(In(phase, message)), .. _draft.Changes], TransferCommand.Close);
+            if (keepsTargets)
+                VolumeHolds.Keep(_draft, copy);
+            else
+                VolumeHolds.Release(_draft, copy);
+        if (keepsTargets)
+            message += $"{(message.Length > 0 ? "; " : "")}the incomplete copy on node {move.TargetName} was kept";
+        var ended = In(phase, message) with
+        {
+            IsTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact
+                && (transfer?.FailedNode == move.Target || state.Node(move.Target!.Value) is not { TakesTasks: true }),
+        };
+        return new([Update(ended), .. _draft.Changes], TransferCommand.Close);
     }
 
-    private MoveDecision Expire() => InPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move)
-        ? new([Change.Delete(move)])
+    private bool IsSourceIntact()
+    {
+        var view = new VolumeView(state);
+        return transfer?.FailedNode != move.Source
+            && state.Node(move.Source) is { IsReady: true, Description.RuntimeError.Length: 0 }
+            && Sources.Count(copy => copy.IsActive && !view.IsMissing(copy)) == move.Volumes.Length;
+    }
+
+    /// <summary>The row leaves its drain when that ends, because a later drain may have the same request.</summary>
+    private MoveDecision Expire() =>
+        move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move) ? new([Update(move with { Drain = "" })])
+        : InPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move) ? new([Change.Delete(move)])
         : MoveDecision.Nothing;
 
     private VolumeMove In(VolumeMovePhase phase, string message = "") =>

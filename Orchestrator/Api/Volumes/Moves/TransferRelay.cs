@@ -101,7 +101,8 @@ internal sealed class TransferRelay : IAsyncDisposable
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
                 report(frame);
             else
-                await FailAsync($"node {from.End.Hostname}: {frame.Error}", frame.Kind == VolumeFrameKind.Failed);
+                await FailAsync(
+                    from.End, $"node {from.End.Hostname}: {frame.Error}", frame.Kind == VolumeFrameKind.Failed);
         }
     });
 
@@ -116,18 +117,19 @@ internal sealed class TransferRelay : IAsyncDisposable
         }
         catch (NodeStreamException e)
         {
-            await FailAsync($"cannot connect to node {end.Hostname} ({e.Message})", e.IsUnsupported);
+            await FailAsync(end, $"cannot connect to node {end.Hostname} ({e.Message})", e.IsUnsupported);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or OperationCanceledException)
         {
-            await FailAsync($"the connection to node {end.Hostname} was lost", isFatal: false);
+            await FailAsync(end, $"the connection to node {end.Hostname} was lost", isFatal: false);
         }
     }
 
     /// <summary>Keeps the first error, and ends everything else.</summary>
-    private Task FailAsync(string error, bool isFatal)
+    private Task FailAsync(TransferEnd end, string error, bool isFatal)
     {
-        Change(status => status.Error is null ? status with { Error = error, IsFatal = isFatal } : status);
+        Change(status =>
+            status.Error is null ? status with { Error = error, FailedNode = end.Node, IsFatal = isFatal } : status);
         return _life.CancelAsync();
     }
 

@@ -1,3 +1,5 @@
+using Orchestrator.Model;
+
 namespace Orchestrator.Api.Volumes.Moves;
 
 /// <summary>The state of one attempt's streams. It is not stored, and so ends with the leadership.</summary>
@@ -28,6 +30,9 @@ internal sealed record TransferStatus
 
     /// <summary>Set when the attempt has ended.</summary>
     public string? Error { get; init; }
+
+    /// <summary>The node that reported the error, or whose connection was lost.</summary>
+    public NodeId? FailedNode { get; init; }
 
     /// <summary>Another attempt would fail too.</summary>
     public bool IsFatal { get; init; }

@@ -30,7 +30,7 @@ internal sealed class VolumeMoveLoop(
                 var state = store.Current;
                 var hasActed = await ActAsync(ct);
                 var active = MoveRequests.AllIn(store.Current).Where(move => !move.IsOver).ToList();
-                if (active.Count == 0 && !hasActed)
+                if (active.Count == 0 && !hasActed && !HasWaitingDrain(state))
                     await store.WatchAsync(state.Index, ct).FirstAsync(ct);
                 var isUrgent = active.Exists(
                     move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting);
@@ -43,6 +43,11 @@ internal sealed class VolumeMoveLoop(
                 await transfer.DisposeAsync();
         }
     }
+
+    /// <summary>Its wait for a node ends without a change of the state.</summary>
+    private static bool HasWaitingDrain(StateSnapshot state) => state.Level >= Formats.Pods
+        && state.VolumesByNode.Keys.Any(
+            id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
 
     private static IEnumerable<PrefetchedImage> ImagesOf(Service service) =>
         from view in service.Spec.ContainerViews()

@@ -52,9 +52,14 @@ internal sealed class MoveWatcher(Invocation run)
             var active = drain.Moves.Where(move => move.EndedAt is null).ToList();
             Show(active, drain.Remaining.Except(active.SelectMany(move => move.Volumes)).Count());
             if (active.Count == 0 && drain.Remaining.Count == 0)
-                return drain.Moves.All(move => move.Phase == VolumeMoveDto.Completed);
+                return HaveAllMoved(drain.Moves);
         }
     }
+
+    /// <summary>A move that failed may have been followed by one to another node.</summary>
+    public static bool HaveAllMoved(IEnumerable<VolumeMoveDto> moves) => moves
+        .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(one => one.Volume)
+        .All(tries => tries.Any(one => one.Phase == VolumeMoveDto.Completed));
 
     public void Show(IEnumerable<VolumeMoveDto> moves, int queued = 0)
     {

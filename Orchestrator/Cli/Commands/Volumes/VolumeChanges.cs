@@ -10,7 +10,8 @@ internal static class VolumeChanges
 
     public static CliCommand BuildRemove() => new(
         "volume rm", "Delete unused volumes and their data.",
-        (run, ct) => BatchRun.EachAsync(run, name => RemoveAsync(run, name, run.IsOn("--stale"), ct)))
+        (run, ct) => BatchRun.EachAsync(
+            run, name => RemoveAsync(run, name, run.IsOn("--stale"), run.Text("--copy"), ct)))
     {
         Examples = ["swarmnet volume rm shop_data", "swarmnet volume rm --stale shop_data"],
         Names = VolumeClient.Kind,
@@ -18,6 +19,7 @@ internal static class VolumeChanges
         [
             Flag.Text("--node", "Delete only the copies on this node", "node"),
             Flag.Switch("--stale", "Delete only the copies that a move, reset or failover left behind"),
+            Flag.Text("--copy", "With --node: delete only this incomplete copy, which --stale skips", "name"),
             Flag.Switch("--force", "Do not fail if the volume does not exist", "-f"),
         ],
     };
@@ -60,7 +62,8 @@ internal static class VolumeChanges
         var (node, listed) = (await NodeAsync(run, ct), new List<string>());
         foreach (var volume in await run.Api.ListVolumesAsync(null, ct))
         {
-            var stale = volume.Copies.Where(copy => IsStale(copy) && (node is null || copy.NodeId == node)).ToList();
+            var stale = volume.Copies.Where(
+                copy => copy.State == VolumeCopyDto.Stale && (node is null || copy.NodeId == node)).ToList();
             if (stale.Count == 0)
                 continue;
             // Without a reachable current copy, a stale one may be all that is left of the data.
@@ -71,7 +74,7 @@ internal static class VolumeChanges
                 copy => copy.State == VolumeCopyDto.Missing || copy.NodeState is not ("ready" or "drained")))
                 run.Error.WriteLine($"Skipped volume {volume.Name}: its current copy is missing or unreachable.");
             else if (run.IsOn("--force"))
-                await RemoveAsync(run, volume.Name, onlyStale: true, ct);
+                await RemoveAsync(run, volume.Name, onlyStale: true, incomplete: null, ct);
             else
                 listed.AddRange(
                     stale.Select(copy => $"{volume.Name}: Docker volume {copy.EngineName} on node {copy.Node}"));
@@ -87,15 +90,23 @@ internal static class VolumeChanges
     private static async Task<string?> NodeAsync(Invocation run, CancellationToken ct) =>
         run.Text("--node") is { } given ? (await NameSearch.NodeAsync(run, given, ct)).Id : null;
 
-    private static async Task RemoveAsync(Invocation run, string name, bool onlyStale, CancellationToken ct)
+    private static async Task RemoveAsync(
+        Invocation run, string name, bool onlyStale, string? incomplete, CancellationToken ct)
     {
         var node = await NodeAsync(run, ct);
         var targets = (await VolumeCalls.CopiesAsync(run.Api, name, ct))
-            .Where(copy => (node is null || copy.NodeId == node) && (!onlyStale || IsStale(copy)))
+            .Where(copy => node is null || copy.NodeId == node)
+            .Where(copy => incomplete is not null
+                ? copy.State == VolumeCopyDto.Incomplete && copy.EngineName == incomplete
+                : !onlyStale || copy.State == VolumeCopyDto.Stale)
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && run.IsOn("--force"))
             return;
-        await run.Api.RemoveVolumeAsync(name, node, onlyStale, ct);
+        // An older manager has no incomplete copies, and would ignore the selection.
+        if (targets.Count == 0 && incomplete is not null)
+            throw new CliException(
+                ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
+        await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, ct);
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
         while (true)
         {

@@ -50,7 +50,9 @@ internal static class VolumeClient
             ApiQuery.Path("swarmnet/v1/nodes", node, "/volume-moves"), () => VolumeJson.Wire.NodeVolumeMovesDto, ct);
 
     public static Task RemoveVolumeAsync(
-        this ApiClient api, string name, string? node, bool onlyStale, CancellationToken ct) =>
+        this ApiClient api, string name, string? node, bool onlyStale, string? copy, CancellationToken ct) =>
         api.DeleteAsync(
-            ApiQuery.With(ApiQuery.Path(Collection, name), ("node", node), ("stale", onlyStale ? "1" : null)), ct);
+            ApiQuery.With(
+                ApiQuery.Path(Collection, name), ("node", node), ("stale", onlyStale ? "1" : null), ("copy", copy)),
+            ct);
 }
