@@ -161,7 +161,8 @@ internal static class DocumentedRoutes
             Parameters =
             [
                 VolumeName, new("node", "Only copies on the node with this name or ID."),
-                new("stale", "Only stale copies.", "boolean"),
+                new("stale", "Only stale copies, without incomplete ones.", "boolean"),
+                new("copy", "Only the incomplete copy with this `EngineName`. Requires `node`."),
             ],
             Successes = [204],
             Errors = [400, 404, 409],
