@@ -16,7 +16,7 @@ public interface IVolumeRuntime
 
     /// <summary>The name of a running container that mounts the volume, even one that is no task; null if none does.
     /// </summary>
-    Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult<string?>(null);
+    Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct);
 
     /// <summary>Deletes the volume and the stopped task containers that hold it. Succeeds if it is gone.</summary>
     /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>

@@ -83,7 +83,9 @@ public sealed class ProcessVolumeTests
 
         var failure = (await Assert.ThrowsAsync<RuntimeException>(() => _host.Runtime.RemoveVolumeAsync(Data, default)))!;
         Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(await _host.Runtime.FindVolumeUserAsync(Data, default), Is.EqualTo(id));
         await _host.Runtime.StopAsync(id, TimeSpan.Zero, default);
+        Assert.That(await _host.Runtime.FindVolumeUserAsync(Data, default), Is.Null);
         await _host.Runtime.RemoveVolumeAsync(Data with { Id = "other" }, default);
         Assert.That(await _host.Runtime.LocateVolumeAsync(Data, default), Is.Not.Null);
         await _host.Runtime.RemoveVolumeAsync(Data, default);

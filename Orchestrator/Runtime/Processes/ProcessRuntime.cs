@@ -219,6 +219,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             : throw new RuntimeException(
                 RuntimeFailure.Rejected, $"another volume named {volume.EngineName} exists on this node")));
 
+    public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
+        Task.FromResult(OnDisk(() => UserOf(volume.EngineName)?.Owner.Value));
+
     public async Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct)
     {
         try
@@ -249,7 +252,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private VolumeInventory? Inventory() =>
         OnDisk(_volumes.List) is { IsEmpty: false } volumes ? new VolumeInventory { Volumes = volumes } : null;
 
-    private bool IsInUse(string volume) => _states.All().Any(plan =>
+    private bool IsInUse(string volume) => UserOf(volume) is not null;
+
+    private ProcessPlan? UserOf(string volume) => _states.All().FirstOrDefault(plan =>
         plan.Space.Mounts.Any(mount => mount.Volume == volume)
         && _states.Observe(plan).State == ContainerState.Running);
 
