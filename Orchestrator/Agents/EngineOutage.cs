@@ -41,6 +41,11 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
                     : member),
             ],
         };
+        if (task.Pod?.Ending is { } ending)
+            return ending with
+            {
+                Timestamp = now, Container = ending.Container ?? ended.Container, Containers = ended.Containers,
+            };
         if (task.Assignment.Desired >= TaskState.Shutdown)
             return ended;
         return hasRun
@@ -53,16 +58,12 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var open = runners.All().Select(runner => (Runner: runner, runner.View.Task))
             .Where(each => !each.Task.Status.State.IsTerminal()).ToArray();
         var dead = engine.FindDead(
-            open.SelectMany(each => MembersOf(each.Task).Append(each.Task.ContainerId)).Where(id => id.Length > 0));
+            open.SelectMany(each => each.Task.MemberIds().Append(each.Task.ContainerId)).Where(id => id.Length > 0));
         foreach (var (runner, task) in open)
-            if (StatusOf(task, dead.Contains(task.ContainerId), now, !MembersOf(task).All(dead.Contains)) is { } status)
+            if (StatusOf(task, dead.Contains(task.ContainerId), now, !task.MemberIds().All(dead.Contains))
+                is { } status)
                 runner.Report(task, status);
     }
-
-    /// <summary>Without the pause container, which does no work.</summary>
-    private static IEnumerable<string> MembersOf(TaskRecord task) => (task.Pod?.Members ?? [])
-        .Where(member => member is { Name: not PodRole.Pause, ContainerId.Length: > 0 })
-        .Select(member => member.ContainerId);
 
     private static bool MustRunAlone(Assignment task) =>
         ServiceOptions.Exclusive.Read(task.ServiceLabels)

@@ -114,7 +114,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         Step.Prepare => PrepareLimit,
         Step.Stop stop => stop.Grace + ChangeLimit,
-        StopSidecar => task.Grace + ChangeLimit,
+        StopSidecar => GracefulStop.RestartGrace(task) + ChangeLimit,
         Step.Inspect => InspectLimit,
         _ => ChangeLimit,
     };
@@ -139,7 +139,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 return null;
             case StopSidecar stop:
                 if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } sidecar)
-                    await _graceful.RunAsync(task, [sidecar], ct);
+                    await _graceful.RunAsync(task, [sidecar], GracefulStop.RestartGrace(task), ct);
                 return null;
             case Step.Remove when task.IsPod:
                 // The pause container last: the others use its namespaces.
@@ -211,12 +211,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
 
     private async Task StopAsync(TaskRecord task, Step.Stop stop, CancellationToken ct)
     {
-        if (task.IsPod)
-            await _graceful.RunAsync(task, await _pods.ListAsync(task, ct), ct);
-        else if (!GracefulStop.HasHook(task.Assignment.ServiceLabels))
+        if (!GracefulStop.AppliesTo(task))
             await agent.Runtime.StopAsync(stop.ContainerId, stop.Grace, ct);
+        else if (task.Fenced.Length > 0)
+            await _graceful.FenceAsync(task, ct);
+        else if (task.IsPod)
+            await _graceful.RunAsync(task, await _pods.ListAsync(task, ct), stop.Grace, ct);
         else if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } container)
-            await _graceful.RunAsync(task, [container], ct);
+            await _graceful.RunAsync(task, [container], stop.Grace, ct);
     }
 
     private static RuntimeTask Named(string member, Func<RuntimeTask> work)

@@ -104,12 +104,13 @@ public static class TaskProgress
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
-            RuntimeFailure.NotFound when call is not (Step.Prepare or InspectPod) =>
+            // The pod's other containers have to stop first. NotFound is final, although a dead one is still listed.
+            RuntimeFailure.Rejected or RuntimeFailure.NotFound
+                when call is Step.Start or StartMember && view.Task.IsPod => new TaskAndContainer(
+                    PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error.Message, moment.Now)),
+                    ContainerFinding.Unknown),
+            RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod =>
                 view with { Seen = ContainerFinding.Absent },
-            // The pod's other containers have to stop first.
-            RuntimeFailure.Rejected when call is Step.Start or StartMember && view.Task.IsPod => new TaskAndContainer(
-                PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error.Message, moment.Now)),
-                ContainerFinding.Unknown),
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start && !view.Task.Dropped =>
                 view with { Task = view.Task with { Status = TaskEnd.Refused(view.Task, error.Message, moment.Now) } },
             _ => Again(view, call, error, moment),

@@ -123,6 +123,15 @@ public sealed record TaskRecord
     public bool HasMember(ContainerObservation container) => IsPod && container.Member.Length > 0
         && (Pod?.Find(container.Member)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
 
+    /// <summary>Of the init containers and sidecars. Until the first inspection, only the status has them.</summary>
+    public IEnumerable<string> MemberIds() => (Pod?.Members ?? [])
+        .Where(member => member.Name != PodRole.Pause).Select(member => member.ContainerId)
+        .Union(Status.Containers.Select(member => member.ContainerId)).Where(id => id.Length > 0);
+
+    /// <summary>It is fenced, and is stopped before anything is inspected: an inspection can hang.</summary>
+    public bool MustStopAtOnce() =>
+        Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
+
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Members.Any(member => member.ContainerId == id));
 

@@ -18,6 +18,7 @@ internal sealed class TaskRunner(
     private TaskAndContainer _view = first;
     private CancellationTokenSource? _preparing;
     private CancellationTokenSource? _starting;
+    private CancellationTokenSource? _delayingFence;
     private DateTimeOffset _lookedAt;
     private bool _hinted;
 
@@ -154,7 +155,7 @@ internal sealed class TaskRunner(
         finally
         {
             lock (_lock)
-                _preparing = _starting = null;
+                _preparing = _starting = _delayingFence = null;
         }
     }
 
@@ -172,6 +173,9 @@ internal sealed class TaskRunner(
                 _preparing = giveUp;
             if (call is Step.Start or StartMember)
                 _starting = giveUp;
+            if (call is Step.Inspect or InspectPod
+                || (call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task)))
+                _delayingFence = giveUp;
             EndWaits();
             return _view.Task;
         }
@@ -224,6 +228,8 @@ internal sealed class TaskRunner(
         // It may wait for its turn, and come when another one runs elsewhere.
         if (isOver)
             _starting?.CancelSoon();
+        if (_view.Task.MustStopAtOnce())
+            _delayingFence?.CancelSoon();
     }
 
     /// <summary>Statuses that this node found out itself are told to the managers.</summary>
