@@ -21,6 +21,8 @@ internal static class TaskAliases
     private static string Hostname(ServiceTask task, ServiceSpec spec, Node node)
     {
         var template = spec.Template.Container.Hostname;
+        if (template.Length == 0 && !spec.Template.PodContainers().IsEmpty)
+            return task.Id.Value; // the default host name of a pod
         if (!template.Contains('{'))
             return template;
         try

@@ -2,10 +2,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Microsoft.Win32.SafeHandles;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
-using Orchestrator.Primitives.Archives;
 using Orchestrator.Primitives.Tunnels;
 using Orchestrator.Runtime.Processes;
 
@@ -20,9 +18,6 @@ public sealed class ScratchVolumes(string agentDirectory)
 {
     private const UnixFileMode OwnerOnly = (UnixFileMode)0b111_000_000;
     private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
-
-    /// <summary>In the directory of a volume in memory, where the tmpfs hides it.</summary>
-    private const string NotMounted = ".swarmnet-not-mounted";
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(agentDirectory) + "-scratch";
 
@@ -81,8 +76,16 @@ public sealed class ScratchVolumes(string agentDirectory)
         try
         {
             using var rm = Process.Start(start)!;
-            await errors.AddAllAsync(rm.StandardError.BaseStream, ct);
-            await rm.WaitForExitAsync(ct);
+            try
+            {
+                await errors.AddAllAsync(rm.StandardError.BaseStream, ct);
+                await rm.WaitForExitAsync(ct);
+            }
+            catch (OperationCanceledException)
+            {
+                rm.Kill();
+                throw;
+            }
         }
         catch (Win32Exception e)
         {
@@ -101,17 +104,22 @@ public sealed class ScratchVolumes(string agentDirectory)
             var unfinished = mount.Directory + "~";
             Directory.CreateDirectory(Path.GetDirectoryName(mount.Directory)!, OwnerOnly);
             Directory.CreateDirectory(unfinished);
-            if (mount.MemoryBytes is not null)
-                File.WriteAllBytes(Path.Combine(unfinished, NotMounted), []);
             TaskFolder.Give(unfinished, 0, (uint)(mount.Group ?? 0), mode);
             Directory.Move(unfinished, mount.Directory);
         }
-        if (mount.MemoryBytes is not { } size || !File.Exists(Path.Combine(mount.Directory, NotMounted)))
+        if (mount.MemoryBytes is not { } size || IsMounted(mount.Directory))
             return;
         var options = string.Create(CultureInfo.InvariantCulture,
             $"mode={Convert.ToString((int)mode, 8)},gid={mount.Group ?? 0}{(size > 0 ? $",size={size}" : "")}");
         Check(Native.Mount("tmpfs", mount.Directory, "tmpfs", Native.NoSetUser | Native.NoDevices, options),
             "mount a tmpfs");
+    }
+
+    private static bool IsMounted(string directory)
+    {
+        using var volume = VolumeEntry.OpenRoot(directory);
+        using var parent = VolumeEntry.OpenRoot(Path.GetDirectoryName(directory)!);
+        return volume.Device != parent.Device;
     }
 
     /// <summary>An engine would follow a link that the task has put in place of the subpath, to any host file.
@@ -123,38 +131,24 @@ public sealed class ScratchVolumes(string agentDirectory)
         if (Directory.Exists(mount.Pin))
             Directory.Delete(mount.Pin);
         File.Delete(mount.Pin);
-        if (Directory.Exists(PathOf(source)))
+        if (source.IsDirectory)
             Directory.CreateDirectory(mount.Pin);
         else
             File.WriteAllBytes(mount.Pin, []);
-        Check(Native.Mount(PathOf(source), mount.Pin, null, Native.Bind, null), $"mount the subpath {mount.Subpath}");
+        Check(Native.Mount(source.HandlePath, mount.Pin, null, Native.Bind, null),
+            $"mount the subpath {mount.Subpath}");
     }
 
-    /// <summary>Follows no link. A missing directory is created with the mode of the volume.</summary>
-    private static SafeFileHandle OpenSubpath(ScratchMount mount)
+    private static VolumeEntry OpenSubpath(ScratchMount mount)
     {
-        var mode = File.GetUnixFileMode(mount.Directory);
-        var handle = FileCalls.OpenRoot(mount.Directory);
-        var names = mount.Subpath.Split('/');
-        for (var i = 0; i < names.Length; i++)
+        try
         {
-            using var parent = handle;
-            var path = $"{PathOf(parent)}/{names[i]}";
-            var isNew = FileCalls.CreateDirectory(parent, names[i], mode);
-            var kind = FileCalls.Stat(path, followsLink: false)?.Kind;
-            handle = (kind == PathKind.File && i == names.Length - 1
-                    ? FileCalls.OpenFile(path, followsLink: false)
-                    : FileCalls.OpenDirectory(parent, names[i]))
-                ?? throw new IOException($"{names[i]} in the subpath {mount.Subpath} " + kind switch
-                {
-                    null => "cannot be created",
-                    PathKind.Link => "is a symbolic link",
-                    _ => "is not a directory",
-                });
-            if (isNew)
-                File.SetUnixFileMode(handle, mode);
+            return VolumeEntry.OpenSubpath(mount.Directory, mount.Subpath);
         }
-        return handle;
+        catch (IOException e)
+        {
+            throw new IOException($"cannot open the subpath {mount.Subpath}: {e.Message}", e);
+        }
     }
 
     private static void Unmount(string path)
@@ -164,8 +158,6 @@ public sealed class ScratchVolumes(string agentDirectory)
             // Mounts can be stacked.
         }
     }
-
-    private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{handle.DangerousGetHandle()}";
 
     private static void Check(int result, string action)
     {

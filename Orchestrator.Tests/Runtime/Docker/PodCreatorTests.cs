@@ -39,6 +39,14 @@ public sealed class PodCreatorTests
             body["HostConfig"]!["PidMode"], body["HostConfig"]!["PortBindings"]?["80/tcp"] is not null, body["HostConfig"]!["ExtraHosts"] is not null);
     }
 
+    [Test]
+    public void A_pod_on_a_network_has_the_id_of_its_task_as_the_default_host_name()
+    {
+        var pause = PodRole.PauseFor(RuntimeTasks.Task("t1", new ContainerSpec { Image = "web" }));
+        Assert.That(PodCreator.HostnameOf(pause), Is.Empty);
+        Assert.That(PodCreator.HostnameOf(pause with { Networks = [new RuntimeNetwork(new NetworkId("n"), "n", "")] }), Is.EqualTo("t1"));
+    }
+
     [TestCase("t1/side", "side")]
     [TestCase("t0/side", "")]
     public void A_member_label_that_an_image_has_from_another_task_is_ignored(string label, string member) => Assert.That(

@@ -23,7 +23,7 @@ public sealed class ProcessPodTests
         Assert.That(await host.LogAsync(sidecar.ContainerId), Is.EqualTo($"{port}\n{port}\n"));
 
         await restarted.RemoveAsync(sidecar.ContainerId, default);
-        var rest = await ((IContainerRuntime)restarted).InspectTaskAsync(main.TaskId, default);
+        var rest = await restarted.InspectTaskAsync(main.TaskId, default);
         Assert.That(
             rest.Select(seen => (seen.Member, seen.State, seen.Ports.Single().Published)),
             Is.EquivalentTo(new[] { (PodRole.Pause, ContainerState.Running, port), ("", ContainerState.Running, port) }));

@@ -64,6 +64,10 @@ public sealed class ProcessVolumeTests
     }
 
     [Test]
+    public async Task A_named_volume_is_mounted_without_setuid_and_devices() => Assert.That(
+        await OutputAsync(With($"grep ' {_top} ' /proc/self/mountinfo | cut -d ' ' -f 6", Volume(_top))), Does.StartWith("rw,nosuid,nodev"));
+
+    [Test]
     public async Task A_subpath_that_is_a_link_is_rejected()
     {
         Directory.CreateSymbolicLink(

@@ -76,6 +76,17 @@ internal static partial class FileCalls
     public static SafeFileHandle? OpenFile(string path, bool followsLink) =>
         Open(CurrentDirectory, path, NonBlocking | (followsLink ? 0 : NoFollow), 0);
 
+    /// <summary>A handle that only names a regular file. A device in its place is refused without being opened.
+    /// </summary>
+    public static SafeFileHandle? OpenFilePath(SafeFileHandle parent, string name)
+    {
+        var handle = Open(Number(parent), name, PathOnly | NoFollow, 0);
+        if (handle is null || Stat($"/proc/self/fd/{Number(handle)}", followsLink: true)?.Kind == PathKind.File)
+            return handle;
+        handle.Dispose();
+        return null;
+    }
+
     public static SafeFileHandle? CreateFile(SafeFileHandle parent, string name) =>
         Open(Number(parent), name, CreateNew, (uint)(UnixFileMode.UserRead | UnixFileMode.UserWrite));
 

@@ -34,12 +34,18 @@ internal sealed class PodCreator(EngineClient client)
         RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth),
     };
 
+    /// <summary>The engine's default is the pause container's id, which the cluster's DNS does not know.</summary>
+    internal static string HostnameOf(RuntimeTask pause) =>
+        pause.Container.Hostname.Length > 0 || pause.Networks.IsEmpty || ContainerMapper.SharesNetwork(pause)
+            ? pause.Container.Hostname
+            : pause.TaskId.Value;
+
     private static RuntimeTask WithProgram(RuntimeTask pause) => pause with
     {
         Container = pause.Container with
         {
             Image = PauseImage.Name, User = "65535:65535", Init = false, ReadOnly = true, CapabilityDrop = ["ALL"],
-            NoNewPrivileges = true,
+            NoNewPrivileges = true, Hostname = HostnameOf(pause),
         },
         LogDriver = new DriverConfig { Name = "none" },
     };

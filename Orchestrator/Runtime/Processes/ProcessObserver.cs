@@ -21,11 +21,12 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
     internal ProcessPlan Require(string containerId) => Plan(containerId)
         ?? throw new RuntimeException(RuntimeFailure.NotFound, $"there is no task {containerId} on this node");
 
-    internal IEnumerable<ProcessPlan> All()
+    /// <param name="prefix">of their ids</param>
+    internal IEnumerable<ProcessPlan> All(string prefix = "")
     {
         if (!Directory.Exists(options.Root))
             yield break;
-        foreach (var path in Directory.EnumerateDirectories(options.Root))
+        foreach (var path in Directory.EnumerateDirectories(options.Root, $"{prefix}*"))
             if (Path.GetFileName(path) is var name && name.All(char.IsAsciiLetterOrDigit) && Plan(name) is { } plan)
                 yield return plan;
     }

@@ -181,6 +181,11 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct) =>
         Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _states.All().Select(Observe)]);
 
+    /// <remarks>The ids of a pod's members begin with the task's.</remarks>
+    public Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
+        Task.FromResult<IReadOnlyList<ContainerObservation>>(
+            [.. _states.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
+
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
         var sweep = new TaskSweep(_states, Observe);

@@ -17,8 +17,8 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
     private const uint Unbindable = 0x20000;
     private const uint Private = 0x40000;
 
-    /// <summary>The flags that <c>statvfs</c> and <c>mount</c> share: nosuid, nodev, noexec.</summary>
-    private const uint Restrictions = Native.NoSetUser | Native.NoDevices | Native.NoPrograms;
+    /// <summary>The flags that <c>statvfs</c> and <c>mount</c> share: ro, nosuid, nodev, noexec.</summary>
+    private const uint Restrictions = ReadOnly | Native.NoSetUser | Native.NoDevices | Native.NoPrograms;
 
     /// <summary>Their content is the task's, so no link in them is followed.</summary>
     private readonly List<string> _targets = [];
@@ -43,7 +43,7 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
             foreach (var (mount, source) in sources)
                 Attach(mount, PathOf(source), home);
             foreach (var shadow in _sealed)
-                MakeReadOnly(PathOf(shadow));
+                Restrict(PathOf(shadow), ReadOnly);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -75,8 +75,11 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
         var point = OpenMountPoint(mount.Target, isFile, home);
         var stage = CreateEntry(isFile ? $"{home}/stage.file" : $"{home}/stage", isFile);
         Mount(source, stage, Native.Bind | Native.Recursive, $"mount {mount.Source}");
-        if (mount.ReadOnly)
-            MakeReadOnly(stage);
+        // A named volume may hold the files of other tasks, other nodes and backups.
+        var flags = (mount.ReadOnly ? ReadOnly : 0)
+            | (mount.Volume.Length > 0 ? Native.NoSetUser | Native.NoDevices : 0);
+        if (flags != 0)
+            Restrict(stage, flags);
         _targets.Add(RealPath(point));
         Mount(stage, PathOf(point), Move, $"mount {mount.Source} at {mount.Target}");
     }
@@ -138,7 +141,7 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
         var isNew = !isFile && FileCalls.CreateDirectory(parent, name, facts.Mode);
         if (isFile)
             FileCalls.CreateFile(parent, name)?.Dispose(); // a file that is open for writing prevents a remount
-        var handle = isFile ? FileCalls.OpenFile(path, followsLink: false) : FileCalls.OpenDirectory(parent, name);
+        var handle = isFile ? FileCalls.OpenFilePath(parent, name) : FileCalls.OpenDirectory(parent, name);
         if (handle is null)
             throw new IOException(FileCalls.Stat(path, followsLink: false)?.Kind switch
             {
@@ -165,13 +168,13 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
     }
 
     /// <summary>A remount clears the flags that it does not repeat.</summary>
-    private static void MakeReadOnly(string path)
+    private static void Restrict(string path, uint flags)
     {
         const int FlagsIndex = 9; // of struct statvfs on 64-bit systems
         var status = new ulong[32];
         Check(StatFileSystem(path, status), "read the flags of a mount");
         var kept = (uint)status[FlagsIndex] & Restrictions;
-        Mount("none", path, Native.Remount | Native.Bind | ReadOnly | kept, "make a mount read-only");
+        Mount("none", path, Native.Remount | Native.Bind | flags | kept, "restrict a mount");
     }
 
     private SafeFileHandle Keep(SafeFileHandle handle)
