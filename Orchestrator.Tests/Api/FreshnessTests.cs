@@ -120,7 +120,7 @@ public sealed class FreshnessTests
         Assert.That(swarm, Is.EquivalentTo(new[]
         {
             "/swarm/init", "/swarm/join", "/swarm/leave", "/swarm/unlock", "/swarmnet/v1/doctor", "/swarmnet/v1/restore",
-            "/swarmnet/v1/log-level", "/swarmnet/v1/whoami", "/swarmnet/v1/audit",
+            "/swarmnet/v1/log-level", "/swarmnet/v1/whoami", "/swarmnet/v1/audit", "/swarmnet/v1/features",
         }));
     }
 

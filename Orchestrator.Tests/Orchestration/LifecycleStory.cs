@@ -85,7 +85,7 @@ internal sealed class LifecycleStory
     {
         if (_plane.State.Node(new NodeId(name)) is null)
             _plane.AddNode(name, node =>
-                node with { Description = node.Description with { Abilities = AgentAbilities.TaskFiles | AgentAbilities.ProbesAndFencing } });
+                node with { Description = node.Description with { Abilities = AgentAbilities.TaskFiles | AgentAbilities.ProbesAndFencing | AgentAbilities.Pods } });
         _plane.ChangeNode(name, node => settings.Aggregate(node, Scheduling.StorySettings.Apply) is var next
             && next.Status.State != node.Status.State ? next with { Status = next.Status with { Since = _plane.Now, Message = "" } } : next);
     }

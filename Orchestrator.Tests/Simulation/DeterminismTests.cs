@@ -11,7 +11,7 @@ public sealed class DeterminismTests
     /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
     /// A wanted change of the format or of the decisions changes it; then put the new value here.
     /// </summary>
-    private const string Fingerprint = "dcb80f4f616a2bdda719504718100adae8e81f9fb4903f2a8c3a23509054c3df";
+    private const string Fingerprint = "5c1639bfd2aba11c963ca7ea98d109c9cbceeabdfd0911a20d8b498bfabbee4c";
 
     [Test]
     public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()

@@ -14,7 +14,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>As <see cref="Volume.Name"/>; at least one, all of one namespace.</summary>
     [Key(2)] public ImmutableArray<string> Volumes { get; init; } = [];
 
-    [Key(3)] public NodeId Source { get; init; }
+    [Key(3)] public NodeId Source { get; init; } = new("");
 
     [Key(4)] public string SourceName { get; init; } = "";
 

@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Runtime.Docker;
 
 internal sealed class ImageUserTests
 {
-    [TestCase(":50", "app", false, ":50")]
+    [TestCase("7:50", "app", true, "7:50")]
     [TestCase("-:50", "", false, "0:50")]
     [TestCase("-:50", "app:staff", false, "app:50")]
     [TestCase("-:50", "1000", true, "1000:50")]
