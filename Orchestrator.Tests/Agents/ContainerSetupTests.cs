@@ -83,6 +83,31 @@ internal sealed class ContainerSetupTests
         Assert.That(string.Join(' ', result.Secrets.Select(one => $"{one.Group}:{Convert.ToString(one.Mode, 8)}")), Is.EqualTo("2000:440 7:400"));
     }
 
+    [TestCase("rejected: horse battery", "rejected: <hidden>")]
+    [TestCase("\uFFFDse battery is wrong", "<hidden> is wrong")]
+    [TestCase("db://staple@host, staple", "<hidden>, <hidden>")]
+    [TestCase("two: second line", "two: <hidden>")]
+    [TestCase("yes", "yes")]
+    public void Output_shows_no_secret_nor_its_end(string line, string expected)
+    {
+        var files = new TaskFileStore("");
+        var spec = Plain with
+        {
+            Secrets = [Variable("a", "A"), Variable("b", "") with { Target = "b" }], Configs = [Variable("c", "URL")],
+        };
+        Assert.Throws<RuntimeException>(() => files.SecretsOf(spec, new TemplateContext()));
+        files.Take(new TaskFileSet
+        {
+            Put =
+            [
+                new() { Id = new FileId("a"), Data = "horse battery\rsecond line"u8.ToArray() },
+                new() { Id = new FileId("b"), Data = "staple"u8.ToArray() },
+                new() { Id = new FileId("c"), Data = "db://{{secret \"b\"}}@host"u8.ToArray(), IsTemplate = true },
+            ],
+        });
+        Assert.That(OutputRedaction.Hide(line, files.SecretsOf(spec, new TemplateContext())), Is.EqualTo(expected));
+    }
+
     private static FileReference Variable(string id, string name) => new() { Id = new FileId(id), Name = id, Target = $"swarmnet.env:{name}" };
 
     private static string Rejection(ContainerSpec spec, byte[]? secret = null)

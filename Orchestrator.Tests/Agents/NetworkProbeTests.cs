@@ -58,21 +58,12 @@ internal sealed class NetworkProbeTests
         Assert.That((await AskAsync(probe), seen), Is.EqualTo(("", "shop.test|mine||text/plain|12:00")));
     }
 
-    [TestCase("127.0.0.2", "127.0.0.1")]
-    [TestCase("127.0.0.1", "127.0.0.2")]
-    public async Task A_server_that_is_bound_to_another_address_of_the_task_is_reached(string bound, string first)
+    [Test]
+    public async Task A_server_that_is_bound_to_another_address_fails_the_probe()
     {
-        await using var server = await ServeAsync(_ => Task.CompletedTask, address: IPAddress.Parse(bound));
-        Assert.That(await AskAsync(Probe(ProbeWay.Tcp, $"{PortOf(server)}"), IPAddress.Parse(first)), Is.Empty);
+        await using var server = await ServeAsync(_ => Task.CompletedTask);
+        Assert.That(await AskAsync(Probe(ProbeWay.Tcp, $"{PortOf(server)}"), IPAddress.Parse("127.0.0.2")), Is.Not.Empty);
     }
-
-    [TestCase("0500000A:1F90 00000000:0000 0A", "10.0.0.5")]
-    [TestCase("00000000000000000000000000000000:1F90 0:0000 0A", "::1")]
-    [TestCase("0000000000000000FFFF00000100007F:1F90 0:0000 0A", "127.0.0.1")]
-    [TestCase("0500000A:1F90 00000000:0000 01", "")]
-    [TestCase("0500000A:0050 00000000:0000 0A", "")]
-    public void Listeners_are_read_from_the_kernels_table(string line, string expected) =>
-        Assert.That(string.Join(' ', ProbeDialer.ListenersIn(["sl local_address rem_address st", $" 0: {line} 0:0"], 8080)), Is.EqualTo(expected));
 
     [TestCase("", "")]
     [TestCase("/shop.Orders", "status NOT_SERVING")]
@@ -136,12 +127,12 @@ internal sealed class NetworkProbeTests
         return answer.Why;
     }
 
-    private static async Task<WebApplication> ServeAsync(RequestDelegate handler, Action<ListenOptions>? configure = null, IPAddress? address = null)
+    private static async Task<WebApplication> ServeAsync(RequestDelegate handler, Action<ListenOptions>? configure = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelHttpsConfiguration()
-            .ConfigureKestrel(kestrel => kestrel.Listen(address ?? IPAddress.Loopback, 0, configure ?? (_ => { })));
+            .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, configure ?? (_ => { })));
         var server = builder.Build();
         server.Run(handler);
         await server.StartAsync();

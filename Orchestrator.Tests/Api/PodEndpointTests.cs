@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Model;
+using Orchestrator.Registries;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using static Orchestrator.Tests.Builders.PodJson;
@@ -96,6 +97,25 @@ public sealed class PodEndpointTests
 
         Expect(200, await _host.EditAsync(null, "app", _ => { }, "&rollback=previous"));
         Assert.That((await StoredPodAsync(), App.TemplateRevision), Is.EqualTo((pod, 1UL)));
+    }
+
+    [TestCase(false, "docker.io", true)]
+    [TestCase(false, "other.test", false)]
+    [TestCase(true, "docker.io", false)]
+    public async Task An_empty_header_keeps_the_credentials_of_a_kept_sidecar(bool sendsPod, string server, bool isKept)
+    {
+        var withPod = Spec("app", task: Pod(Sidecar("log")));
+        await _host.CreateAsync(withPod);
+        var auth = System.Buffers.Text.Base64Url.EncodeToString(
+            System.Text.Encoding.UTF8.GetBytes($$"""{"username":"u","password":"p","serveraddress":"{{server}}"}"""));
+        await _host.ApplyAsync(Change.Update(App with { RegistryAuth = auth }));
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"/services/app/update?version={App.Meta.Version}")
+        {
+            Content = new StringContent(sendsPod ? withPod : Spec("app")),
+            Headers = { { "X-Registry-Auth", RegistryCredentials.None } },
+        };
+        using var response = await _host.Client.SendAsync(request);
+        Assert.That((response.IsSuccessStatusCode, App.RegistryAuth), Is.EqualTo((true, isKept ? auth : "")));
     }
 
     [Test]

@@ -42,7 +42,7 @@ internal sealed class ContainerFeatureLabTests
             "--mount", "source=open,target=/open,volume-label=swarmnet.world-writable=true",
             "--startup-exec", """["test","$(URL)","=","db://$(PASSWORD)"]""",
             "--ready-http", ":8080/ok", "--live-tcp", "8080",
-            "busybox:local", "httpd", "-f", "-p", "127.0.0.1:8080", "-h", "/www", "-r", "$(PASSWORD)");
+            "busybox:local", "httpd", "-f", "-p", "8080", "-h", "/www", "-r", "$(PASSWORD)");
         var first = (await cluster.Api.WaitRunningAsync("app", 1))[0].ContainerId;
         string Expected(string password, string starts) => $"1000 2000\n{password} db://{password} {lab.Address(1)}\n"
             + $"/data 2775 2000\n/open 2777 2000\n/etc/app/key 440 2000\nc{password}c\n{starts}/data: conf starts\n";

@@ -24,6 +24,16 @@ internal sealed class VolumeOwnershipTests
     public void TearDown() => Directory.Delete(_scratch, recursive: true);
 
     [Test]
+    public async Task An_empty_volume_that_has_the_group_is_recognized()
+    {
+        Assert.That(VolumeOwnership.IsEmptyWithGroup(Volume, Group), Is.False);
+        await GiveAsync();
+        Assert.That(VolumeOwnership.IsEmptyWithGroup(Volume, Group));
+        MakeDirectory("a", "700");
+        Assert.That(VolumeOwnership.IsEmptyWithGroup(Volume, Group), Is.False);
+    }
+
+    [Test]
     public async Task Everything_but_links_gets_the_group()
     {
         MakeDirectory("a", "700");

@@ -75,7 +75,35 @@ public sealed class PodSchedulingTests
         Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(TaskState.Shutdown), "after a downgrade");
         _plane.Converge();
         Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
-        Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(feature == "pod" ? TaskState.Shutdown : TaskState.Running));
+        Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(feature == "scratch" ? TaskState.Running : TaskState.Shutdown));
+    }
+
+    [TestCase("startup.tcp", "80", TaskState.Shutdown)]
+    [TestCase("live.grpc", "80", TaskState.Shutdown)]
+    [TestCase("pre-stop", "quit", TaskState.Shutdown)]
+    [TestCase("fs-group", "5", TaskState.Running)]
+    public void A_downgraded_agent_keeps_only_options_that_act_at_creation(string option, string value, TaskState desired)
+    {
+        SetAbilities(Current | AgentAbilities.ProbesAndFencing);
+        _plane.AddService("app", 1, spec => spec with { Labels = spec.Labels.Add($"swarmnet.{option}", value) });
+        _plane.Converge();
+        Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(desired));
+    }
+
+    [Test]
+    public void A_templated_file_with_a_new_field_needs_newer_managers_and_nodes()
+    {
+        SetAbilities(Older);
+        var secret = _plane.AddVersion("db") with { IsTemplate = true, Data = "{{.Task.IP}}"u8.ToArray() };
+        Assert.That((Formats.OfFile(secret), Formats.OfFile(secret with { IsTemplate = false })), Is.EqualTo((Formats.Pods, Formats.Secrets)));
+        _plane.Apply(Change.Update(secret));
+        var file = new FileReference { Id = secret.Id, Name = "db", Target = "db" };
+        var id = _plane.AddService("app", 1, spec => spec with { Template = spec.Template.MapContainers(main => main with { Secrets = [file] }) });
+        _plane.Converge();
+        Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
+        SetAbilities(Current);
+        _plane.Converge();
+        Assert.That(_plane.Running(id), Has.Length.EqualTo(1));
     }
 
     [Test]

@@ -18,8 +18,7 @@ internal static class ContainerSetup
     public static ContainerSpec Apply(ContainerSpec container, TemplateContext context, TaskFileStore files)
     {
         var labels = context.ServiceLabels;
-        if (ContainerOptions.ExpandsVariables.Read(labels)
-            || container.Secrets.Any(PodFeatures.IsVariable) || container.Configs.Any(PodFeatures.IsVariable))
+        if (ContainerOptions.ExpandsVariables.Read(labels) || container.HasFileVariables())
             container = WithVariables(container, context, files, all => all.ApplyTo(container, ExecProbes(labels))) with
             {
                 Secrets = container.Secrets.RemoveAll(PodFeatures.IsVariable),

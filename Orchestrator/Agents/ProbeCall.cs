@@ -30,7 +30,8 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         static (words, _) => Task.FromResult(words);
 
     /// <summary>Removes secrets from a command's output.</summary>
-    public Func<string, string> Hide { get; init; } = static output => output;
+    public Func<string, CancellationToken, Task<string>> Hide { get; init; } =
+        static (output, _) => Task.FromResult(output);
 
     /// <param name="address">where the task listens for others</param>
     public async Task<ProbeAnswer> AskAsync(
@@ -57,7 +58,7 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         ContainerObservation container, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         var end = await runtime.ExecuteAsync(container.ContainerId, command, limit, ct);
-        var words = end.LastWords.Length > 0 ? $": {Hide(end.LastWords)}" : "";
+        var words = end.ExitCode != 0 && await Hide(end.LastWords, ct) is { Length: > 0 } shown ? $": {shown}" : "";
         return end.ExitCode switch
         {
             0 => ProbeAnswer.Yes,

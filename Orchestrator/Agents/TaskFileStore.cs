@@ -144,20 +144,22 @@ internal sealed class TaskFileStore(string root)
                 IsSecret: kind == "secret" || file.Content.IsTemplate));
     }
 
-    /// <summary>Replaces the container's secret variables in a line of its output.</summary>
-    public string Hide(ContainerSpec container, string output)
+    /// <summary>What must not be shown of the output of a container with variables from secrets or configs.</summary>
+    /// <inheritdoc cref="VariablesOf"/>
+    public IEnumerable<string> SecretsOf(ContainerSpec container, TemplateContext task) =>
+        VariablesOf(container, task).Where(variable => variable.IsSecret).Select(variable => variable.Data)
+            // A template may have included any of these.
+            .Concat(Contents("secret", container.Secrets).Select(file => file.Content.Data))
+            .Select(data => Encoding.UTF8.GetString(data.Span));
+
+    /// <summary>One of the container's templated secrets and configs contains the text.</summary>
+    public bool HasTemplateWith(ContainerSpec container, ReadOnlySpan<byte> text)
     {
-        var sent = Volatile.Read(ref _sent);
-        // NUL stands for a hidden value meanwhile, so that a short secret cannot match within the placeholder.
-        output = output.Replace('\0', ' ');
-        return container.Secrets.Where(PodFeatures.IsVariable).Select(one => sent.GetValueOrDefault(one.Id))
-            .OfType<TaskFileContent>()
-            .SelectMany(secret => Encoding.UTF8.GetString(secret.Data.Span)
-                .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-            .Distinct().Where(line => output.Contains(line, StringComparison.Ordinal))
-            .OrderByDescending(line => line.Length)
-            .Aggregate(output, (text, line) => text.Replace(line, "\0", StringComparison.Ordinal))
-            .Replace("\0", HiddenValues.Placeholder, StringComparison.Ordinal);
+        foreach (var file in container.Secrets.Concat(container.Configs))
+            if (Volatile.Read(ref _sent).GetValueOrDefault(file.Id) is { IsTemplate: true } content
+                && content.Data.Span.IndexOf(text) >= 0)
+                return true;
+        return false;
     }
 
     /// <summary>

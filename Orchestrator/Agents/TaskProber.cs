@@ -74,7 +74,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         var call = new ProbeCall(agent.Runtime, agent.Clock)
         {
             Expand = (words, token) => ProbedCommand.ExpandAsync(agent, task.Assignment, words, token),
-            Hide = output => agent.Files.Hide(task.Assignment.Template.Container, output),
+            Hide = (output, token) => OutputRedaction.HideAsync(agent, task.Assignment, output, token),
         };
         var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
         var subject = new Subject(

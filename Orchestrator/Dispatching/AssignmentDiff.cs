@@ -70,7 +70,7 @@ internal static class AssignmentDiff
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = desired < TaskState.Shutdown
                     && ((isOlderAgent && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions))
-                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!))));
+                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!), state)));
                 put.Add(assignment with { Desired = mustStop ? TaskState.Shutdown : desired });
             }
         }
@@ -127,13 +127,19 @@ internal static class AssignmentDiff
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
     /// <summary>
-    /// A downgraded agent would skip init containers and leave sidecars unsupervised, so a pod ends in any state. Other
-    /// features have taken effect once the container starts.
+    /// A downgraded agent would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so such
+    /// a task ends in any state. Other features have taken effect once the container starts.
     /// </summary>
-    private static bool NeedsPods(ServiceTask task, ServiceSpec spec) => spec.Template.Pod is not null
+    private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
+        spec.Template.Pod is not null || spec.Template.Container.HasFileVariables()
+        || OptionRules.Active(spec).Any(
+            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option))
         || (task.Status.State is not (TaskState.Starting or TaskState.Running)
-            && (PodFeatures.FirstOf(spec.Template) is not null
+            && (PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.HavePodFields(state, spec.Template)
                 || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods)));
+
+    private static bool ActsAtCreation(ServiceOption option) => ContainerOptions.All.Contains(option)
+        || option == PodOptions.MainName || option == PodOptions.SharesPid || option == IdentityOptions.Subdomain;
 
     /// <summary>Ended tasks stay assigned until they are deleted: their containers hold logs.</summary>
     public static bool IsAssigned(ServiceTask task) => task.Status.State >= TaskState.Assigned;

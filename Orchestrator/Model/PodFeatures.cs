@@ -7,11 +7,16 @@ namespace Orchestrator.Model;
 /// <summary>Recognizes the features that <see cref="PodNames"/> encodes in mounts and file references.</summary>
 public static class PodFeatures
 {
+    public const string TemplateFields = "templates with an ordinal, an address or a namespace";
+
     public static bool IsScratch(this Mount mount) =>
         mount is { Type: MountType.Volume, Volume.Driver.Name: PodNames.ScratchDriver };
 
     public static bool IsVariable(this FileReference reference) =>
         reference.Target.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal);
+
+    public static bool HasFileVariables(this ContainerSpec container) =>
+        container.Secrets.Any(IsVariable) || container.Configs.Any(IsVariable);
 
     /// <summary>Null if the reference is a file.</summary>
     public static string? VariableName(this FileReference reference) =>
@@ -24,9 +29,8 @@ public static class PodFeatures
     public static string? FirstOf(TaskTemplate template) =>
         template.Pod is not null ? "init containers and sidecars"
         : template.Container.Mounts.Any(IsScratch) ? "scratch volumes"
-        : template.Container.Secrets.Any(IsVariable) || template.Container.Configs.Any(IsVariable)
-            ? "secrets and configs as environment variables"
+        : template.Container.HasFileVariables() ? "secrets and configs as environment variables"
         : template.Container.Mounts.Any(ContainerOptions.IsWorldWritable) ? "world-writable volumes"
-        : TemplateExpander.HasPodFields(template.Container) ? "templates with an ordinal, an address or a namespace"
+        : TemplateExpander.HasPodFields(template.Container) ? TemplateFields
         : null;
 }

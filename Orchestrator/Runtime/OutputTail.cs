@@ -5,7 +5,8 @@ namespace Orchestrator.Runtime;
 /// <summary>The end of what a command writes, to tell why it failed. Any thread may add to it.</summary>
 internal sealed class OutputTail
 {
-    private const int Most = 256;
+    /// <summary>In bytes.</summary>
+    public const int Most = 256;
 
     private readonly Lock _gate = new();
     private byte[] _kept = [];

@@ -55,6 +55,14 @@ internal static partial class VolumeOwnership
         return root is { Mode: Initial, IsEmpty: true };
     }
 
+    /// <summary>Nothing has been written to the volume since it was given to the group.</summary>
+    /// <exception cref="IOException">it cannot be read</exception>
+    public static bool IsEmptyWithGroup(string directory, int group)
+    {
+        using var root = VolumeEntry.OpenRoot(directory);
+        return root.Group == (uint)group && root.Mode.HasFlag(DirectoryAccess) && root.IsEmpty;
+    }
+
     /// <summary>Applies <see cref="ContainerOptions.WorldWritableLabel"/>, if <see cref="IsNew"/> was true.</summary>
     public static void MakeWorldWritable(string directory) => File.SetUnixFileMode(directory, Everyone);
 

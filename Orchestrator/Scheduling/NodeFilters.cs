@@ -280,6 +280,7 @@ internal static class NodeFilters
     private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
         !Can(AgentAbilities.Pods, group, candidate) && PodFeatures.FirstOf(group.Request.Spec.Template) is { } feature
             ? feature
+        : !Can(AgentAbilities.Pods, group, candidate) && group.Request.HasPodFieldsInFiles ? PodFeatures.TemplateFields
         : !Can(AgentAbilities.Pods, group, candidate)
             && ContainerUser.HasOnlyGroup(group.Request.Spec.Template.Container.User) ? "a group without a user"
         : candidate.Node.Description is { Runtime: NodeDescription.ProcessRuntime } node

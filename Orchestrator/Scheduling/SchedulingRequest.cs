@@ -29,10 +29,11 @@ internal sealed class SchedulingRequest
         Networks = state.NetworksOf(spec);
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
+        HasPodFieldsInFiles = TemplatedFiles.HavePodFields(state, spec.Template);
         Needs = OptionRules.RequiredAbilities(spec, state.Service(service)?.Spec ?? spec)
             | (spec.Namespace.Length > 0 || Networks.Any(static one => !one.SharedWith.IsEmpty)
                 ? AgentAbilities.Teams : 0)
-            | (PodFeatures.FirstOf(spec.Template) is null ? 0 : AgentAbilities.Pods)
+            | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
             | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
             | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
             | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
@@ -109,6 +110,8 @@ internal sealed class SchedulingRequest
 
     /// <summary>What its node's version of swarmnet must be able to do.</summary>
     public AgentAbilities Needs { get; }
+
+    public bool HasPodFieldsInFiles { get; }
 
     public HostRestrictions Restrictions { get; }
 

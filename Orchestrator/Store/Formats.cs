@@ -93,6 +93,8 @@ public static class Formats
 
     internal static int OfVolume(Volume volume) => volume.Hold is not null || volume.IsIncomplete ? Pods : Volumes;
 
+    internal static int OfFile(TaskFile file) => TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
+
     internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
 
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch

@@ -33,11 +33,13 @@ internal static class StoredKinds
 
     public static readonly StoredKind<Secret> Secrets = new(Table.Secrets, "secret", Formats.Secrets)
     {
+        FieldFormat = Formats.OfFile,
         Events = EventRules.Lifecycle<Secret>(secret => secret.Name),
     };
 
     public static readonly StoredKind<Config> Configs = new(Table.Configs, "config", Formats.Secrets)
     {
+        FieldFormat = Formats.OfFile,
         Events = EventRules.Lifecycle<Config>(config => config.Name),
     };
 

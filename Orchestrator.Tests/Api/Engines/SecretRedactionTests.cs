@@ -17,6 +17,7 @@ internal sealed class SecretRedactionTests
     public void Inspect_keeps_everything_but_the_secrets()
     {
         var container = Inspected(Label);
+        container["State"] = JsonNode.Parse("""{"Health":{"Log":[{"Output":"hunter2"}]}}""");
         SecretRedaction.OfInspected(container);
         Assert.That(container.ToJsonString(), Does.Not.Contain("hunter2"));
         Assert.That(string.Join('|', container.Texts("Args").Concat(container.Field("Config").Texts("Env"))),

@@ -95,6 +95,9 @@ public sealed class PodFlagTests
     [TestCase("create --sidecar name=a,image=x i", "does not support init containers and sidecars")]
     [TestCase("create --mount type=scratch,src=a,dst=/a i", "does not support scratch volumes")]
     [TestCase("create --secret source=pw,env=A i", "does not support secrets and configs as environment variables")]
+    [TestCase("create --run-as-non-root i", "does not support --run-as-non-root")]
+    [TestCase("create --startup-tcp 80 i", "does not support --startup-tcp")]
+    [TestCase("create --mount src=a,dst=/a,volume-label=swarmnet.world-writable=true i", "does not support world-writable")]
     [TestCase("logs -c log web", "does not support --container")]
     public async Task What_cannot_work_is_refused_before_any_change(string line, string problem)
     {

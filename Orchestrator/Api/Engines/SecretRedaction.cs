@@ -21,6 +21,9 @@ internal static class SecretRedaction
             text.Split('=')[0] is var name && names.Contains(name) ? $"{name}={Hidden}" : null);
         Replace(config.Field("Entrypoint"), (_, index) => hidden.Command.Contains(index) ? Hidden : null);
         Replace(config.Field("Cmd"), (_, index) => hidden.Args.Contains(index) ? Hidden : null);
+        foreach (var check in container.Field("State").Field("Health").Field("Log").Items().OfType<JsonObject>())
+            if (check.Text("Output").Length > 0)
+                check.Set("Output", Hidden);
         // Path and Args repeat the command line. The program never contains a secret.
         ImmutableArray<string> words = [.. config.Texts("Entrypoint"), .. config.Texts("Cmd")];
         if (HasArguments(hidden) && container is JsonObject fields)

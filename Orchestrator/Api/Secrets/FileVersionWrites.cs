@@ -54,6 +54,7 @@ internal static class FileVersionWrites
             var (present, now) = (versions[0], manager.Time.GetUtcNow());
             var wanted = wantedOf(versions);
             TaskFileValidator.Check(kind, wanted);
+            TaskFileWrites.RequireFields(manager, wanted);
             if (HasContentOf(present, wanted))
             {
                 newest = present.Id;

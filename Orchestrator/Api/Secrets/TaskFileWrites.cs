@@ -17,6 +17,7 @@ internal static class TaskFileWrites
     {
         TaskFileValidator.Check(kind, file);
         ClusterLevel.Require(manager, Formats.Secrets, $"{kind.Name}s");
+        RequireFields(manager, file);
         var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
         return manager.UntilAcceptedAsync(state => FileVersions.Of(state, created).Any()
             ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")
@@ -41,6 +42,13 @@ internal static class TaskFileWrites
         Texts.Labels("Labels", wanted.Labels, file.Labels);
         return Relabelled(file, wanted.Labels, manager.Time.GetUtcNow());
     }, ct);
+
+    /// <summary>Refuses template fields that an older manager does not know.</summary>
+    public static void RequireFields(ManagerContext manager, TaskFile file)
+    {
+        if (TemplatedFiles.HasPodFields(file))
+            ClusterLevel.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
+    }
 
     /// <returns>nothing when it has these labels</returns>
     public static IEnumerable<Change> Relabelled(

@@ -7,6 +7,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
+using Orchestrator.Registries;
 using Orchestrator.Security.Access;
 
 namespace Orchestrator.Api.Services;
@@ -79,9 +80,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
         }
         else
         {
+            var keepsPod = body.TaskTemplate?.Pod is null;
             KeptDetails.Keep(body, stored.Spec);
             var spec = ServiceSpecMapper.Read(body);
-            await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http), http.RequestAborted);
+            await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
             answer.Warnings = SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before);
         }
         await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
@@ -94,10 +96,14 @@ internal sealed class ServiceEndpoints(ApiContext context)
     }
 
     /// <summary>What the request says of credentials; when it says nothing, those that are stored stay.</summary>
-    private static Func<Service, string> RegistryAuth(HttpContext http)
+    /// <param name="keepsPod">the client knows only the main image, so its empty header says nothing of others</param>
+    private static Func<Service, string> RegistryAuth(HttpContext http, bool keepsPod)
     {
         if (RegistryHeader.Text(http) is { } header)
-            return _ => header;
+            return service => header.Length == 0 && keepsPod
+                ? RegistryCredentials.HeaderForAny(
+                    service.Spec.Template.PodContainers().Select(one => one.Container.Image), service.RegistryAuth)
+                : header;
         return http.Argument("registryAuthFrom") == "previous-spec"
             ? service => service.PreviousRegistryAuth
             : service => service.RegistryAuth;

@@ -87,7 +87,8 @@ public static class TemplateExpander
         return found;
     }
 
-    private static bool HasPodFields(string text)
+    /// <inheritdoc cref="HasPodFields(ContainerSpec)"/>
+    public static bool HasPodFields(string text)
     {
         var found = false;
         try

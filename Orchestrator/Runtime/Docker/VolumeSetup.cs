@@ -7,7 +7,8 @@ namespace Orchestrator.Runtime.Docker;
 
 /// <summary>A mount of a named volume whose directory this daemon can reach.</summary>
 /// <param name="NeedsMode">it is new, and is to be writable for everyone</param>
-internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode);
+/// <param name="NeedsGroup">it is to be given to the task's file system group</param>
+internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode, bool NeedsGroup = false);
 
 /// <summary>
 /// Sets the group and the mode of a task's volumes through their directories on the host. It makes no call for a task
@@ -36,7 +37,8 @@ internal sealed class VolumeSetup(EngineClient client)
                         + "driver options or another driver than local");
             }
             else if (Directory.Exists(volume.Mountpoint))
-                located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume)));
+                located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume),
+                    NeedsGroup(task, mount) || MustKeepGroup(task, mount, volume.Mountpoint)));
             else if (isChanged)
                 throw new RuntimeException(RuntimeFailure.Rejected,
                     $"cannot set the group or mode of volume {EngineNames.Plain(mount.Source)}: swarmnet cannot reach "
@@ -48,19 +50,30 @@ internal sealed class VolumeSetup(EngineClient client)
     /// <summary>After the container's creation, which gives an empty volume the image's owner and mode.</summary>
     public static async Task ApplyAsync(RuntimeTask task, ImmutableArray<HostVolume> volumes, CancellationToken ct)
     {
-        foreach (var (mount, directory, _) in volumes.Where(volume => volume.NeedsMode))
+        foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsMode))
             Guard(mount, () => VolumeOwnership.MakeWorldWritable(directory));
-        foreach (var (mount, directory, _) in volumes.Where(volume => NeedsGroup(task, volume.Mount)))
+        foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
             await VolumeOwnership.GiveToGroupAsync(
                 directory, EngineNames.Plain(mount.Source), task.Privileges.FsGroup!.Value, ct);
     }
 
     private static bool Matters(RuntimeTask task, Mount mount) =>
         mount is { Type: MountType.Volume, Source.Length: > 0 }
-        && (NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount) || SubpathMounts.IsSubpath(mount));
+        && (NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount) || SubpathMounts.IsSubpath(mount)
+            || task is { Pod: not null, Privileges.FsGroup: not null });
 
     private static bool NeedsGroup(RuntimeTask task, Mount mount) =>
         task.Privileges.FsGroup is not null && !mount.ReadOnly;
+
+    /// <summary>Even a read-only mount gives an empty volume the image's owner, undoing an earlier container's group.
+    /// </summary>
+    private static bool MustKeepGroup(RuntimeTask task, Mount mount, string directory)
+    {
+        var hasGroup = false;
+        if (task is { Pod: not null, Privileges.FsGroup: { } group })
+            Guard(mount, () => hasGroup = VolumeOwnership.IsEmptyWithGroup(directory, group));
+        return hasGroup;
+    }
 
     /// <summary>The engine ignores the label for a volume that was created without it.</summary>
     private static bool NeedsMode(Mount mount, Engine.VolumeResponse volume)

@@ -38,14 +38,15 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         {
             if (mount.Type != MountType.Volume)
                 continue;
+            var isNew = !Directory.Exists(plan.Source);
             if (plan.Volume.Length == 0)
                 ProcessVolumes.CreateData(plan.Source);
             else
                 volumes.Create(plan.Volume, plan.VolumeId);
+            if (isNew && ContainerOptions.IsWorldWritable(mount))
+                VolumeOwnership.MakeWorldWritable(plan.Source);
             if (plan.ReadOnly)
                 continue;
-            if (ContainerOptions.IsWorldWritable(mount) && VolumeOwnership.IsNew(plan.Source))
-                VolumeOwnership.MakeWorldWritable(plan.Source);
             var group = task.Privileges.FsGroup;
             if (account is not null && IsUnclaimed(plan, isInUse))
                 TaskFolder.Give(
@@ -65,9 +66,14 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     }
 
     /// <summary>A user who has data in the volume, or is about to write some, keeps it.</summary>
-    private static bool IsUnclaimed(MountPlan plan, Func<string, bool> isInUse) =>
-        FileCalls.Stat(plan.Source, followsLink: false)?.User == 0
-        || (!Directory.EnumerateFileSystemEntries(plan.Source).Any() && !isInUse(plan.Volume));
+    private bool IsUnclaimed(MountPlan plan, Func<string, bool> isInUse) =>
+        !Directory.EnumerateFileSystemEntries(plan.Source).Any()
+        && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsAwaited(plan)));
+
+    /// <summary>All containers of a pod are prepared before the first one starts.</summary>
+    private bool IsAwaited(MountPlan plan) => states.All().Any(other =>
+        other.Space.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
+        && states.Observe(other).State == ContainerState.Created);
 
     private MountPlan Plan(RuntimeTask task, Mount mount, int index)
     {

@@ -48,6 +48,32 @@ internal static class PodImages
         return auth;
     }
 
+    /// <summary>For an update of one container. A service stores one registry's, and the main image comes first.
+    /// </summary>
+    /// <returns>null: those that are stored stay</returns>
+    public static async Task<string?> CredentialsAsync(
+        Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
+    {
+        var (main, own) = (spec.Container().Image, member.ContainerSpec?.Image);
+        var hasOneRegistry = RegistryOf(main) == RegistryOf(own);
+        if (!hasOneRegistry && RegistryOf(main) is { } registry
+            && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
+        {
+            run.Error.WriteLine($"Warning: container {member.Name} gets no credentials: a service stores those of one "
+                + $"registry, and the main image uses {registry}");
+            return found.ToHeader();
+        }
+        var auth = await ImageChoice.CredentialsAsync(run, own, ct);
+        if (auth == RegistryCredentials.None)
+            return null;
+        if (!hasOneRegistry)
+            run.Error.WriteLine(
+                $"Warning: the credentials of {RegistryOf(own)} replace any that are stored for the main image");
+        return auth;
+    }
+
+    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
+
     private static async Task<string?> FindCredentialsAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         foreach (var member in spec.PodContainers())

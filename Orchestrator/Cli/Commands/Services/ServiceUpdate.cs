@@ -50,7 +50,7 @@ internal static class ServiceUpdate
             if (member is null)
                 auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
             else if (run.IsOn(ImageFlags.WithAuth))
-                auth = await ImageChoice.CredentialsAsync(run, member.ContainerSpec?.Image, ct);
+                auth = await PodImages.CredentialsAsync(run, service.Spec, member, ct);
             auth = await PodImages.PinAsync(run, service.Spec, podImages, auth, ct);
             if (run.IsOn("--dry-run"))
             {
