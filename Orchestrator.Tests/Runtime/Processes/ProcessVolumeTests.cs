@@ -63,6 +63,24 @@ public sealed class ProcessVolumeTests
         Assert.That(await File.ReadAllTextAsync(Path.Combine(shared, "two")), Is.EqualTo("2\n"));
     }
 
+    [TestCase(true, "0 755\n")]
+    [TestCase(false, "1234 755\n")]
+    public async Task An_existing_volume_keeps_its_mode_and_with_data_or_a_waiting_writer_its_owner(bool hasData, string expected)
+    {
+        var data = await _host.Runtime.CreateVolumeAsync(Data, default);
+        if (hasData)
+            await File.WriteAllTextAsync(Path.Combine(data, "file"), "");
+        var open = Volume(_top) with { Volume = new() { Labels = StringMap.Empty.Add("swarmnet.world-writable", "true") } };
+        await _host.Runtime.PrepareAsync(As("1234:1234"), default);
+        Assert.That(await OutputAsync(As("1235:1235")), Is.EqualTo(expected));
+
+        RuntimeTask As(string user)
+        {
+            var task = With($"stat -c '%u %a' {_top}", open);
+            return task with { Container = task.Container with { User = user } };
+        }
+    }
+
     [Test]
     public async Task A_named_volume_is_mounted_without_setuid_and_devices() => Assert.That(
         await OutputAsync(With($"grep ' {_top} ' /proc/self/mountinfo | cut -d ' ' -f 6", Volume(_top))), Does.StartWith("rw,nosuid,nodev"));
