@@ -70,9 +70,12 @@ internal sealed class BackupApiTests
     }
 
     [Test]
-    public async Task A_command_needs_the_exec_permission()
+    public async Task Secrets_need_the_permission_to_create_services_and_a_command_that_to_exec()
     {
-        await _host.CreateRoleAsync("backups", "update:volume-backup");
+        await _host.CreateRoleAsync("policies", "update:volume-backup");
+        var limited = await _host.CreateUserAsync("limited", "policies:default");
+        Assert.That(Expect(403, await limited.PostAsync(Data, Policy())).Message, Does.Contain("create service"));
+        await _host.CreateRoleAsync("backups", "update:volume-backup", "create:service");
         var user = await _host.CreateUserAsync("ops", "backups:default");
         Expect(200, await user.PostAsync(Data, Policy()));
         Assert.That(Expect(403, await user.PostAsync(Data, Policy(rest: """ "Command":["id"] """))).Message, Does.Contain("create exec"));
@@ -89,6 +92,9 @@ internal sealed class BackupApiTests
 
         Assert.That(() => Target(), Throws.TypeOf<ApiException>().With.Message.Contains("set the command again"));
         Expect(403, await _deployer.PostAsync(Data, dump));
+        Assert.That(Expect(403, await _deployer.PostAsync($"{Data}/restore", "{}")).Message, Does.Contain("host-mount"));
+        Expect(200, await _host.PostAsync(Data, Policy(rest: """ "Consistency":"command","KeepLast":3 """)));
+        Assert.That(() => Target(), Throws.TypeOf<ApiException>().With.Message.Contains("set the command again"));
         Expect(200, await _host.PostAsync(Data, dump));
         Assert.That(Target(), Is.EqualTo(task.Id));
 
@@ -133,13 +139,16 @@ internal sealed class BackupApiTests
     }
 
     [Test]
-    public async Task A_second_request_joins_the_unfinished_backup_and_the_metrics_report_no_success()
+    public async Task A_second_request_joins_a_backup_until_it_saves_and_the_metrics_report_no_success()
     {
         Expect(200, await _deployer.PostAsync(Data, Policy()));
         Expect(404, await _deployer.PostAsync($"{Data}/runs", ""));
         await _host.ApplyAsync(
             Change.Create(new Volume { Id = "1", Name = "data", EngineName = "data", NodeId = FakeNode.Id, IsCreated = true }));
         Assert.That(await StartAsync(), Is.EqualTo(await StartAsync()));
+        var first = _host.State.All(StoredKinds.BackupRuns).Values.Single();
+        await _host.ApplyAsync(Change.Update(first with { Phase = BackupPhase.Saving }));
+        Assert.That(await StartAsync(), Is.Not.EqualTo(first.Id));
         Assert.That((await _host.GetAsync("/metrics")).Body,
             Does.Contain("""swarmnet_backup_last_success_timestamp_seconds{kind="volume",volume="data"} 0"""));
 

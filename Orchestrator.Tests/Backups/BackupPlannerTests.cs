@@ -166,6 +166,77 @@ internal sealed class BackupPlannerTests
             Is.EqualTo("the backup of volume data is overdue, and failed: disk full"));
     }
 
+    [Test]
+    public void The_retention_pauses_after_a_failover_until_a_manual_backup_or_a_restore([Values] bool restores)
+    {
+        _cluster.Update(_db, VolumeCluster.OptedOut);
+        Assert.That(BackUp(), Is.EqualTo((1, false)));
+        _cluster.Set(NodeState.Down, "a");
+        _cluster.Plane.Advance(TimeSpan.FromHours(1));
+        _cluster.Run();
+        Assert.That((BackUp(), BackUp()), Is.EqualTo(((0, true), (0, true))));
+        _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
+        if (restores)
+            Finish(Queue("data", restoreOn: "c"));
+        else
+            BackUp(isManual: true);
+        Assert.That(BackUp(), Is.EqualTo((1, false)));
+
+        (int Kept, bool IsWarned) BackUp(bool isManual = false)
+        {
+            _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
+            var id = Queue("data");
+            Apply([Change.Update(Find(id) with { IsManual = isManual, Settings = Settings with { Retention = new() { Last = 1 } } })]);
+            Finish(id);
+            return (Find(id).Settings.Retention.Last, Find(id).Warning.Contains("was replaced"));
+        }
+    }
+
+    [Test]
+    public void A_switch_to_a_filled_copy_keeps_the_lineage()
+    {
+        var (draft, old) = (new VolumeDraft(State, Now), State.Volumes.Values.Single());
+        var target = VolumeSwitch.Begin(draft, "data", State.Node(new("b"))!, new() { Table = Table.VolumeMoves, Operation = "move", Reason = "" });
+        Assert.That(VolumeSwitch.Complete(draft, target, [old]).Lineage, Is.EqualTo(old.Id));
+    }
+
+    [Test]
+    public void The_newest_snapshot_is_complete_and_preferably_of_this_cluster([Values] bool hasOwn)
+    {
+        var failed = Queue("data");
+        Step(failed, Success);
+        Step(failed, Success);
+        Step(failed, new ResticResult { Error = "unreadable", Snapshot = "cccccccc" });
+        var (id, own) = (Queue("data", restoreOn: "b"), SnapshotNames.OwnerTags(State.Cluster!.Id));
+        ResticSnapshot[] snapshots =
+            [new() { Id = "aaaaaaaa", Tags = own }, new() { Id = "bbbbbbbb", Tags = ["cluster=other"] }, new() { Id = "cccccccc00", Tags = own }];
+        Step(id, new ResticResult { Snapshots = [.. snapshots.Skip(hasOwn ? 0 : 1)] });
+        Assert.That((Find(id).Snapshot, Find(id).Warning),
+            Is.EqualTo(hasOwn ? ("aaaaaaaa", "") : ("bbbbbbbb", "snapshot bbbbbbbb was taken by another cluster, other")));
+    }
+
+    [Test]
+    public void Pruning_and_a_restore_from_the_same_repository_exclude_each_other()
+    {
+        var backup = Queue("data");
+        for (var steps = 0; steps < 3; steps++)
+            Step(backup, Success);
+        var restore = Queue("more", restoreOn: "b");
+        Advance();
+        Assert.That((Find(restore).Phase, BackupPlanner.MayPrune(State, Find(backup))), Is.EqualTo((BackupPhase.Queued, true)));
+        Finish(backup);
+        Assert.That((Find(restore).Phase, BackupPlanner.MayPrune(State, Find(backup))), Is.EqualTo((BackupPhase.Preparing, false)));
+    }
+
+    [Test]
+    public void An_unknown_time_zone_is_an_error_and_overdue()
+    {
+        Apply([Change.Create(new BackupPolicy { Volume = "data", Settings = Settings, Schedule = "@daily", TimeZone = "Mars/Base" })]);
+        Schedule();
+        Assert.That(Actions(), Does.Contain("overdue"));
+        Assert.That(BackupDiagnosis.Of(State, Now).Single().What, Does.Contain("'Mars/Base' is unknown"));
+    }
+
     [TestCaseSource(nameof(Seeds))]
     public void Under_random_faults_no_stopped_backup_has_a_writer_and_the_task_runs_again(int seed)
     {

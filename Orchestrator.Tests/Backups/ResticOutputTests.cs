@@ -31,13 +31,34 @@ internal sealed class ResticOutputTests
     public void Errors_of_old_and_new_versions_become_text(string line, string text) =>
         Assert.That(ResticOutput.ErrorText(line), Is.EqualTo(text));
 
+    [Test]
+    public async Task Only_the_length_of_one_line_is_limited()
+    {
+        var (bytes, lines) = (new byte[ResticRecordStream.MaxBytes + 2], 0);
+        Assert.That(ReadAsync, Throws.TypeOf<ResticException>());
+        bytes[bytes.Length / 2] = (byte)'\n';
+        await ReadAsync();
+        Assert.That(lines, Is.EqualTo(2));
+
+        async Task ReadAsync()
+        {
+            using var output = new MemoryStream(bytes);
+            await ResticRecordStream.ReadLinesAsync(output, _ => lines++, CancellationToken.None);
+        }
+    }
+
     [TestCase("dir /_data,file /_data/a,symlink /_data/b,dir /_data/c", true)]
     [TestCase("", false)]
     [TestCase("symlink /_data", false)]
     [TestCase("file /dump", false)]
     [TestCase("dir /_data,file /opts.json", false)]
     [TestCase("dir /_data,symlink /_data/a,dir /_data/a", false)]
-    public void Only_one_directory_whose_links_have_unique_names_is_restored(string entries, bool isValid)
+    [TestCase("dir /_data,file /_data/a,symlink /_data/a", false)]
+    [TestCase("dir /_data,dev /_data/a,file /_data/b,file /_data/a", false)]
+    [TestCase("dir /_data,dir /_data/a,file /_data/a/z,file /_data/a.b,file /_data/\uFF21,file /_data/\U0001F600", true)]
+    [TestCase("dir /_data,file /_data/\uFFFD,file /_data/\uFFFD,file /_data/é", true)]
+    [TestCase("dir /_data,file /_data/\uFFFD,symlink /_data/\uFFFD", false)]
+    public void Only_one_directory_with_unique_paths_is_restored(string entries, bool isValid)
     {
         var listing = new SnapshotListing();
         foreach (var entry in entries.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(entry => entry.Split(' ')))

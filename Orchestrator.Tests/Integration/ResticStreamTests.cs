@@ -65,6 +65,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         var moved = await MustAsync(BackUpLive, _request with { Volume = Volume("copy") });
         await MustAsync(Prune, _request with { Retention = new() { Last = 1 } });
         Assert.That(SnapshotIds(), Is.EquivalentTo([foreign.Snapshot[..8], moved.Snapshot[..8]]));
+        Assert.That((await MustAsync(ResticOperation.List, _request with { Snapshot = foreign.Snapshot })).Snapshots, Has.Length.EqualTo(1));
     }
 
     [Test]
@@ -161,6 +162,33 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         Assert.That((await RunAsync(Check)).Error, Does.Contain("apt install restic"));
     }
 
+    [Test]
+    public async Task Restic_can_read_a_link_in_the_volume_but_cannot_follow_it()
+    {
+        if (!Environment.IsPrivilegedProcess)
+            Assert.Ignore("needs root");
+        await File.WriteAllTextAsync(_root.Child("outside"), "outside");
+        File.CreateSymbolicLink($"{DataOf("data")}/link", _root.Path);
+        await UseScriptAsync("""
+            { cat _data/file _data/link/outside "$PWD/_data/link/outside"; readlink _data/link; } >"$0.read"
+            echo '{"message_type":"summary","snapshot_id":"01234567"}'
+            """);
+        await MustAsync(BackUpLive);
+        Assert.That(await File.ReadAllTextAsync(_root.Child("restic.read")), Is.EqualTo($"first{_root.Path}\n"));
+        Assert.That(File.Exists($"{DataOf("data")}/link/outside"));
+    }
+
+    [Test]
+    [Category("Long")]
+    public async Task A_slow_consumer_of_a_dump_is_no_stall()
+    {
+        await UseScriptAsync("exec /usr/bin/head -c 100000000 /dev/zero");
+        var pause = Task.Delay(TimeSpan.FromSeconds(6), TimeProvider.System);
+        var result = await MustAsync(RestoreStream, _request with { StallLimit = TimeSpan.FromSeconds(2) },
+            new(this, TimeProvider.System) { Output = (_, _) => pause });
+        Assert.That(result.Bytes, Is.EqualTo(100_000_000));
+    }
+
     /// <summary>Every version reports these in its own way, which a script can produce at will.</summary>
     [TestCase(BackUpLive, "no such file or directory", true)]
     [TestCase(BackUpLive, "input/output error", false)]
@@ -168,15 +196,12 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     public async Task An_incomplete_snapshot_is_kept_only_if_files_vanished_from_a_live_volume(
         ResticOperation operation, string error, bool isKept)
     {
-        await File.WriteAllTextAsync(_root.Child("restic"), $$"""
-            #!/bin/sh
+        await UseScriptAsync($$"""
             [ "$1" = forget ] && echo "$2" >"$0.forgotten" && exit
             echo '{"message_type":"error","error":{"message":"{{error}}"},"item":"/a"}' >&2
             echo '{"message_type":"summary","snapshot_id":"01234567"}'
             exit 3
             """);
-        File.SetUnixFileMode(_root.Child("restic"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        _agent = new ResticAgent(this, _root.Child("agent"), TimeProvider.System) { SearchPath = _root.Path };
         var result = await RunAsync(operation);
         Assert.That((result.Error.Length == 0, result.Warning.Length > 0, File.Exists(_root.Child("restic.forgotten"))),
             Is.EqualTo((isKept, isKept, !isKept)), result.Error);
@@ -223,6 +248,13 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     {
         Location = $"s3:{server}/backups/site", AccessKey = SeaweedServer.AccessKey, SecretKey = SeaweedServer.SecretKey,
     };
+
+    private async Task UseScriptAsync(string script)
+    {
+        await File.WriteAllTextAsync(_root.Child("restic"), $"#!/bin/sh\n{script}");
+        File.SetUnixFileMode(_root.Child("restic"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        _agent = new ResticAgent(this, _root.Child("agent"), TimeProvider.System) { SearchPath = _root.Path };
+    }
 
     private string DataOf(string volume) => _root.Child($"{volume}/_data");
 

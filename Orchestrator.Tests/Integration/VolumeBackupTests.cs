@@ -62,7 +62,9 @@ internal sealed class VolumeBackupTests
         await RunAsync("volume", "backup", "--schedule", "", "data");
         Assert.That((await _daemon.SwarmnetAsync("volume", "restore", "data")).Errors, Does.Contain("--command"));
         Assert.That((await _daemon.SwarmnetAsync("volume", "restore", "--command", "true", "data")).Errors, Does.Contain("whole dump"));
-        await RunAsync("volume", "restore", "--command", $"sh -c 'cat >{_mount}/restored'", "data");
+        var restore = await _daemon.SwarmnetAsync("volume", "restore", "--command", $"sh -c 'cat >{_mount}/restored; echo skipped >&2'", "data");
+        restore.Succeeded();
+        Assert.That(restore.Errors, Does.Contain("standard error ends with: skipped"));
         Assert.That(await InTaskAsync("cmp rows restored && echo equal"), Is.EqualTo("equal"));
     }
 

@@ -33,7 +33,7 @@ public sealed record ResticStreamRequest : StreamRequest
 
     [Key(5)] public VolumeReference? Volume { get; init; }
 
-    /// <summary>The snapshot to restore, or the parent of a new one.</summary>
+    /// <summary>The snapshot to restore, the parent of a new one, or the prefix of those to list.</summary>
     [Key(6)] public string Snapshot { get; init; } = "";
 
     /// <summary>The file that a stream is stored as.</summary>
@@ -128,7 +128,7 @@ public sealed record ResticResult
 
     [Key(2)] public string Warning { get; init; } = "";
 
-    /// <summary>Id of the new snapshot.</summary>
+    /// <summary>Id of the new snapshot. With an error, of an incomplete one that could not be removed.</summary>
     [Key(3)] public string Snapshot { get; init; } = "";
 
     [Key(4)] public long Bytes { get; init; }

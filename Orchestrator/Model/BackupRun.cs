@@ -59,6 +59,12 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(19)] public string Warning { get; init; } = "";
 
+    /// <summary>The <see cref="Model.Volume.Lineage"/> to whose backups the retention applies after this run.</summary>
+    [Key(20)] public string Lineage { get; init; } = "";
+
+    /// <summary>A user started the backup, and so accepts the volume's current data.</summary>
+    [Key(21)] public bool IsManual { get; init; }
+
     public string Key => Id;
 
     public string? UniqueName => null;

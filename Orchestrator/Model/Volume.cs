@@ -52,6 +52,12 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
     [Key(14)] public bool IsIncomplete { get; init; }
 
+    /// <summary>The <see cref="Lineage"/> of the copy that a move or a restore replaced with this one.</summary>
+    [Key(15)] public string Origin { get; init; } = "";
+
+    /// <summary>Changes when the name starts over with other data, as after a reset or a failover.</summary>
+    public string Lineage => Origin.Length > 0 ? Origin : Id;
+
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
 
     /// <summary>A name is bound to one node at most. Encoded, because volume names are case-sensitive.</summary>

@@ -91,7 +91,8 @@ public static class Formats
     internal static int OfNetwork(SwarmNetwork network) =>
         !network.SharedWith.IsEmpty ? Teams : network.ExtraSubnets.IsEmpty ? Networks : Volumes;
 
-    internal static int OfVolume(Volume volume) => volume.Hold is not null || volume.IsIncomplete ? Pods : Volumes;
+    internal static int OfVolume(Volume volume) =>
+        volume.Hold is not null || volume.IsIncomplete || volume.Origin.Length > 0 ? Pods : Volumes;
 
     internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
 

@@ -117,7 +117,9 @@ internal sealed class ResticSession(
         while (await source.ReadAsync(buffer, ct) is var count and > 0)
         {
             _meter.Steps = _meter.BytesDone += count;
+            _meter.IsBlocked = true;
             await SendAsync(new ResticReport { Data = buffer.AsMemory(0, count), BytesDone = _meter.BytesDone }, ct);
+            _meter.IsBlocked = false;
         }
     }
 

@@ -39,6 +39,7 @@ internal static class VolumeSwitch
         {
             IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Hold = null,
             Slots = [.. old.SelectMany(copy => copy.Slots).Distinct()],
+            Origin = old.FirstOrDefault()?.Lineage ?? "",
         });
     }
 }

@@ -13,7 +13,10 @@ public sealed record BackupPolicyDto
     /// <summary><c>stop</c> (default), <c>command</c> or <c>live</c>.</summary>
     public string? Consistency { get; set; }
 
-    /// <summary>Runs in the task, and writes the dump to standard output.</summary>
+    /// <summary>
+    /// Runs in the task, and writes the dump to standard output. If absent with the consistency <c>command</c>, the
+    /// stored command stays, with the permissions of its author.
+    /// </summary>
     public IReadOnlyList<string>? Command { get; set; }
 
     /// <summary>A cron expression; absent for manual backups only.</summary>
@@ -73,7 +76,7 @@ public sealed record BackupStatusDto
     /// <summary>Backups that have failed since the last successful one; at most 10.</summary>
     public int Failures { get; set; }
 
-    /// <summary>Of the last of those failures.</summary>
+    /// <summary>Of the last of those failures, or why the schedule cannot run.</summary>
     public string? Error { get; set; }
 
     /// <summary>Of the last successful backup.</summary>
@@ -154,6 +157,9 @@ public sealed record VolumeSnapshotDto
 
     /// <summary><c>stop</c>, <c>live</c>, <c>dump</c> or <c>cluster</c>.</summary>
     public string Kind { get; set; } = "";
+
+    /// <summary>ID of the cluster that took the snapshot; absent if this one did.</summary>
+    public string? OtherCluster { get; set; }
 
     /// <summary>0 if restic is older than 0.17.</summary>
     public long Bytes { get; set; }

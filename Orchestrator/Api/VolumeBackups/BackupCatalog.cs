@@ -58,16 +58,16 @@ internal sealed class BackupCatalog(StateSnapshot state)
         var since = ActiveCopies(state, policy.Namespace, volume).Where(_ => last < 0)
             .Select(copy => copy.Meta.CreatedAt).Append(policy.ScheduleSetAt)
             .Append(last < 0 ? default : runs[last].PhaseStartedAt).Max();
-        var schedule = ScheduleOf(policy);
+        _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var problem);
         var isOnItsWay = failures.Length == 0 && runs.Any(run => !run.IsOver && run.Phase != BackupPhase.Queued);
         return new BackupStatusDto
         {
             Volume = volume,
             LastBackup = last < 0 ? null : runs[last].PhaseStartedAt,
             NextBackup = schedule?.NextAfter(now),
-            Overdue = !isOnItsWay && schedule?.NextAfter(since) + Grace < now,
+            Overdue = problem.Length > 0 || (!isOnItsWay && schedule?.NextAfter(since) + Grace < now),
             Failures = failures.Length,
-            Error = failures.LastOrDefault()?.Error,
+            Error = problem.Length > 0 ? $"the schedule cannot run: {problem}" : failures.LastOrDefault()?.Error,
             Warning = last < 0 || runs[last].Warning.Length == 0 ? null : runs[last].Warning,
         };
     }

@@ -165,7 +165,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             var result = await new ResticExchange(manager.Streams, manager.Time)
                 .TryAsync(node.Id, request, http.RequestAborted);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
-                ? [.. result.Snapshots.Select(BackupMapper.Write)]
+                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, state.Cluster!.Id))]
                 : throw ApiException.Conflict(
                     $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);

@@ -76,8 +76,9 @@ internal static class BackupMapper
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
-    public static VolumeSnapshotDto Write(ResticSnapshot snapshot) => new()
+    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, ClusterId cluster) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
+        OtherCluster = SnapshotNames.OtherClusterOf(snapshot, cluster),
     };
 }

@@ -19,6 +19,11 @@ internal static class BackupPlanner
     public static bool HasStep(BackupRun run) =>
         run is { Error.Length: 0, IsOver: false, Phase: not (BackupPhase.Queued or BackupPhase.Stopping) };
 
+    /// <summary>A restore takes no lock, so that it works on read-only storage. Pruning would move its data.</summary>
+    public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
+        other => other is { IsRestore: true, Phase: BackupPhase.Preparing or BackupPhase.Restoring
+            or BackupPhase.Importing } && SharesRepository(run, other));
+
     /// <param name="hasWorker">whether a step of the run with this id has not ended yet</param>
     /// <returns>one transaction; empty if nothing can advance</returns>
     public static ImmutableArray<Change> Decide(StateSnapshot state, DateTimeOffset now, Func<string, bool> hasWorker)
@@ -48,6 +53,9 @@ internal static class BackupPlanner
         };
     }
 
+    private static bool SharesRepository(BackupRun run, BackupRun other) =>
+        other.Settings.Repository.Location == run.Settings.Repository.Location;
+
     private static string? ExceededLimit(BackupRun run, DateTimeOffset now)
     {
         if (run.Phase is BackupPhase.Stopping or BackupPhase.Saving && now - run.StoppedAt > run.Settings.MaxDowntime)
@@ -69,8 +77,10 @@ internal static class BackupPlanner
         if (started.Any(other => other.Subject == run.Subject))
             return "another backup or restore of the volume is in progress";
         if (run.IsRestore)
-            return null;
-        if (started.Any(other => other.Settings.Repository.Location == run.Settings.Repository.Location
+            return started.Any(other => other.Phase == BackupPhase.Pruning && SharesRepository(run, other))
+                ? "old snapshots are being removed from the repository"
+                : null;
+        if (started.Any(other => SharesRepository(run, other)
             && (other.Namespace == run.Namespace || other.Phase == BackupPhase.Preparing)))
             return "another backup or restore is using the repository";
         return started.Count(other => !other.IsRestore && other.Namespace == run.Namespace) >= MaxActive

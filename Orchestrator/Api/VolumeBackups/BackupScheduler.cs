@@ -59,11 +59,13 @@ internal static class BackupScheduler
         StateSnapshot state, BackupCatalog catalog, BackupRun[] runs, DateTimeOffset now)
     {
         var (space, volume) = (runs[0].Namespace, runs[0].Volume);
-        var isCovered = catalog.PolicyOf(space, volume) is not null
+        var hasPolicy = catalog.PolicyOf(space, volume) is not null;
+        var isCovered = hasPolicy
             && (volume.Length == 0 || BackupCatalog.ActiveCopies(state, space, volume).Length > 0);
-        var lastBackup = runs.LastOrDefault(run => run is { IsRestore: false, Phase: BackupPhase.Succeeded });
-        return runs.Where(run => run.IsOver).Reverse().Where((run, newer) => isCovered
-            ? newer >= KeptRuns && run != lastBackup
-            : newer >= KeptRuns || now - run.PhaseStartedAt > OrphanLifetime);
+        // It outlives the volume, so that the next backup notices a new volume of that name.
+        var lastBackup =
+            runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
+        return runs.Where(run => run.IsOver).Reverse().Where((run, newer) => run != lastBackup
+            && (newer >= KeptRuns || (!isCovered && now - run.PhaseStartedAt > OrphanLifetime)));
     }
 }

@@ -47,6 +47,8 @@ internal sealed class BackupStep(
             (BackupPhase.Saving, SnapshotNames.Live) => OnCopy(ResticOperation.BackUpLive, request),
             (BackupPhase.Saving, SnapshotNames.Dump) => Save(Command().ExportAsync),
             (BackupPhase.Saving, _) => Save(WriteClusterAsync),
+            (BackupPhase.Pruning, _) when !BackupPlanner.MayPrune(state, run) =>
+                throw ApiException.Conflict("a restore is reading the repository"),
             (BackupPhase.Pruning, _) => Call(
                 ResticOperation.Prune,
                 request with { Tags = SnapshotNames.OwnerTags(state.Cluster.Id), Retention = run.Settings.Retention }),

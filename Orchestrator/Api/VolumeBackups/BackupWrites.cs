@@ -36,6 +36,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         if (repository.IsFolder)
             manager.Require(new(Verb.Use, HostNeeds.Mount), "a repository in a folder is accessed as root on the node");
+        manager.Require(new(Verb.Create, "service"), "naming a secret can reveal it to the repository's server");
         RepositorySecrets.Resolve(state, _space, repository);
         return repository;
     }
@@ -44,7 +45,10 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         if (name.Length > 0)
             BackupRequests.VolumeName(_space, name, allowsTemplate: true);
-        var (old, settings) = (Own, BackupRequests.Settings(dto, isCluster: name.Length == 0));
+        var old = Own;
+        var kept = dto is { Consistency: "command", Command: null } ? old?.Settings : null;
+        var settings = BackupRequests.Settings(
+            kept is null ? dto : dto with { Command = kept.Command }, isCluster: name.Length == 0);
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
         Admit(settings.Repository);
@@ -53,16 +57,16 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (old is not null && old.Namespace != _space)
             throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
                 + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
+        // Also for a kept command, because the editor decides where its output goes.
+        var access = settings.Command.IsEmpty ? []
+            : CommandTargets.Authorize(manager, state, volume => BackupPolicy.Matches(name, volume));
         var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
         var policy = new BackupPolicy
         {
             Volume = name,
             Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
             Namespace = _space,
-            Settings = settings.Command.IsEmpty ? settings : settings with
-            {
-                CommandAccess = CommandTargets.Authorize(manager, state, volume => BackupPolicy.Matches(name, volume)),
-            },
+            Settings = settings with { CommandAccess = kept?.CommandAccess ?? access },
             Schedule = cron,
             TimeZone = zone,
             ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
@@ -91,15 +95,16 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             .Prepend(Change.Delete(policy));
     }
 
-    /// <returns>a new run for each volume, or its unfinished backup</returns>
+    /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>
     public BackupRun[] Start()
     {
         var policy = Policy;
         var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == name).ToArray();
         return volumes.Length == 0 ? throw VolumeView.NotFound(name) :
         [
-            .. volumes.Select(volume => _catalog.BackupsOf(policy.Namespace, volume).FirstOrDefault(run => !run.IsOver)
-                ?? BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now)),
+            .. volumes.Select(volume => _catalog.BackupsOf(policy.Namespace, volume)
+                .FirstOrDefault(run => run is { IsManual: true, Error.Length: 0, Phase: < BackupPhase.Saving })
+                ?? BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now) with { IsManual = true }),
         ];
     }
 

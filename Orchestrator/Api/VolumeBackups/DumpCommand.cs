@@ -36,7 +36,10 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
             await channel.SendAsync(TaskFrame.Of(TaskFrameKind.End), ct).AsTask()
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await reading;
-            return result;
+            // Some clients, such as psql, exit with 0 after errors.
+            return _errors.Trim() is { Length: > 0 } errors
+                ? result with { Warning = BackupWorker.Clean($"the command's standard error ends with: {errors}") }
+                : result;
         }
         catch (OperationCanceledException) when (channel.Ended.IsCancellationRequested && !ct.IsCancellationRequested)
         {

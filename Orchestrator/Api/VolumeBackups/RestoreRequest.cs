@@ -1,6 +1,7 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Services;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Scheduling;
@@ -22,6 +23,9 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     public BackupRun ToRun()
     {
         manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
+        // The tasks may execute what the snapshot holds.
+        foreach (var task in Users)
+            ServicePrivileges.RequireToEnter(manager, state, task);
         var open = state.All(StoredKinds.BackupRuns).Values.Where(run => run is { IsRestore: true, IsOver: false });
         if (open.Any(run => run.Volume == name))
             throw ApiException.Conflict($"volume {name} is already being restored", ErrorCodes.InUse);

@@ -18,6 +18,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     private IReadOnlyList<Volume> Copies => run.IsCluster ? [] : _draft.CopiesOf(_name);
 
+    private string Lineage => Active is [var copy] ? copy.Lineage : "";
+
     private VolumeHold Hold => new()
     {
         Table = Table.BackupRuns, Operation = run.Id, Reason = run.IsRestore ? "being restored" : "being backed up",
@@ -86,15 +88,17 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         if (target is null)
             return Enter(BackupPhase.Saving, run);
         VolumeSwitch.Complete(_draft, target, active);
-        return Release(BackupPhase.Succeeded, run);
+        return Release(BackupPhase.Succeeded, run with { Lineage = Lineage });
     }
 
     /// <summary>After the step of the current phase has ended.</summary>
     public ImmutableArray<Change> After(ResticResult result)
     {
         if (result.Error.Length > 0)
-            return Fail(result.Error);
-        var next = result.Warning.Length > 0 ? run with { Warning = result.Warning } : run;
+            return run.Phase == BackupPhase.Saving
+                ? Release(BackupPhase.Failed, run with { Error = result.Error, Snapshot = result.Snapshot })
+                : Fail(result.Error);
+        var next = Warned(run, result.Warning);
         var done = result.Bytes > 0 ? next with { BytesDone = result.Bytes, BytesTotal = result.Bytes } : next;
         return run.Phase switch
         {
@@ -103,22 +107,28 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                 Enter(BackupPhase.Stopping, next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }),
             BackupPhase.Saving => Release(BackupPhase.Pruning, done with { Snapshot = result.Snapshot }),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, done),
-            BackupPhase.Pruning or BackupPhase.Importing => Release(BackupPhase.Succeeded, done),
+            BackupPhase.Importing => Release(BackupPhase.Succeeded, done with { Lineage = Lineage }),
+            BackupPhase.Pruning => Release(BackupPhase.Succeeded, done),
             _ => throw new UnreachableException(),
         };
     }
 
     /// <summary>A backup whose snapshot is saved has succeeded, even if the pruning fails.</summary>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
-        ? Release(BackupPhase.Succeeded, run with { Error = "", Warning = $"old snapshots were not removed: {error}" })
+        ? Release(BackupPhase.Succeeded, Warned(run with { Error = "" }, $"old snapshots were not removed: {error}"))
         : Release(BackupPhase.Failed, run with { Error = error });
+
+    private static BackupRun Warned(BackupRun next, string warning) => warning.Length == 0 ? next
+        : next with { Warning = next.Warning.Length > 0 ? $"{next.Warning}; {warning}" : warning };
 
     private ImmutableArray<Change> BeginBackup(ResticResult result)
     {
         var kind = SnapshotNames.KindOf(run);
         var next = run with
         {
-            Parent = result.Snapshots.LastOrDefault(one => SnapshotNames.KindOf(one) == kind)?.Id ?? "",
+            Parent = result.Snapshots.LastOrDefault(
+                one => SnapshotNames.KindOf(one) == kind && OtherClusterOf(one) is null)?.Id ?? "",
+            Lineage = Lineage,
             Warning = result.IsNewRepository && new BackupCatalog(state).BackupsOf(run.Namespace, run.Volume).Any(
                 earlier => earlier.Phase == BackupPhase.Succeeded
                     && earlier.Settings.Repository.Location == run.Settings.Repository.Location)
@@ -126,17 +136,32 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                     + "new one was created"
                 : "",
         };
+        var accepted = new BackupCatalog(state).Runs[run.Subject].Where(one => one.Phase == BackupPhase.Succeeded)
+            .OrderBy(one => one.PhaseStartedAt).LastOrDefault()?.Lineage ?? "";
+        // Snapshots of an empty volume must not displace the good ones.
+        if (!run.IsManual && accepted.Length > 0 && accepted != next.Lineage)
+            next = Warned(
+                next with { Lineage = accepted, Settings = run.Settings with { Retention = new() } },
+                "the volume was replaced, so all snapshots are kept: restore an earlier one with --snapshot, or accept "
+                + $"the current data with swarmnet volume backup {BackupCatalog.Arguments(run.Namespace, run.Volume)}");
         return Enter(kind == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving, next);
     }
 
     private ImmutableArray<Change> BeginRestore(ImmutableArray<ResticSnapshot> snapshots)
     {
-        var matches = snapshots.Where(one => one.Id.StartsWith(run.Snapshot, StringComparison.Ordinal)).ToArray();
+        var incomplete = new BackupCatalog(state).BackupsOf(run.Namespace, run.Source)
+            .Where(one => one is { Phase: BackupPhase.Failed, Snapshot.Length: > 0 } && run.Snapshot.Length == 0)
+            .Select(one => one.Snapshot).ToArray();
+        var matches = snapshots.Where(one => one.Id.StartsWith(run.Snapshot, StringComparison.Ordinal)
+                && !incomplete.Any(id => one.Id.StartsWith(id, StringComparison.Ordinal)))
+            .OrderBy(one => OtherClusterOf(one) is null).ToArray();
         if (matches.Length == 0)
             return Fail($"the repository has no snapshot {run.Snapshot}".TrimEnd() + $" of volume {run.Source}");
         if (matches.Length > 1 && run.Snapshot.Length > 0)
             return Fail($"several snapshots begin with {run.Snapshot}: give more of the ID");
         var next = run with { Snapshot = matches[^1].Id };
+        if (OtherClusterOf(matches[^1]) is { } other)
+            next = Warned(next, $"snapshot {next.Snapshot[..8]} was taken by another cluster, {other}");
         var isDump = SnapshotNames.KindOf(matches[^1]) == SnapshotNames.Dump;
         if (isDump == run.Settings.Command.IsEmpty)
             return Fail($"snapshot {next.Snapshot[..8]} " + (isDump
@@ -149,6 +174,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         VolumeSwitch.Begin(_draft, _name, node, Hold);
         return Enter(BackupPhase.Restoring, next);
     }
+
+    private string? OtherClusterOf(ResticSnapshot one) => SnapshotNames.OtherClusterOf(one, state.Cluster!.Id);
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 

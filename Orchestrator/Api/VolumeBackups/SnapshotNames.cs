@@ -12,6 +12,7 @@ internal static class SnapshotNames
     public const string Cluster = "cluster";
 
     private const string KindPrefix = "kind=";
+    private const string ClusterPrefix = "cluster=";
 
     /// <summary>Only the host of a volume contains a slash, so no volume can reach the cluster's snapshots.</summary>
     public static string HostOf(string space, string volume) =>
@@ -21,7 +22,12 @@ internal static class SnapshotNames
 
     /// <summary>Retention applies to these only, so a new cluster never prunes the backups of a lost one.</summary>
     public static ImmutableArray<string> OwnerTags(ClusterId cluster) =>
-        [ResticSnapshot.Tag, $"cluster={cluster.Value}"];
+        [ResticSnapshot.Tag, ClusterPrefix + cluster.Value];
+
+    /// <returns>the id of the cluster that took the snapshot; null if it is <paramref name="own"/></returns>
+    public static string? OtherClusterOf(ResticSnapshot snapshot, ClusterId own) =>
+        snapshot.Tags.Where(tag => tag.StartsWith(ClusterPrefix, StringComparison.Ordinal))
+            .Select(tag => BackupWorker.Clean(tag[ClusterPrefix.Length..])).FirstOrDefault(id => id != own.Value);
 
     public static ImmutableArray<string> TagsOf(BackupRun run, ClusterId cluster) =>
         [.. OwnerTags(cluster), KindPrefix + KindOf(run)];

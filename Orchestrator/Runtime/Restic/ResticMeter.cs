@@ -6,6 +6,14 @@ internal sealed class ResticMeter
     private long _done;
     private long _total;
     private long _steps;
+    private bool _isBlocked;
+
+    /// <summary>restic waits for the consumer of its output, which is no stall.</summary>
+    public bool IsBlocked
+    {
+        get => Volatile.Read(ref _isBlocked);
+        set => Volatile.Write(ref _isBlocked, value);
+    }
 
     public long BytesDone
     {

@@ -13,6 +13,8 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
 {
     public string Directory { get; init; } = "/";
 
+    public ConfinedMount? Mount { get; init; }
+
     /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
     public Func<Stream, CancellationToken, Task>? Write { get; init; }
 
@@ -31,6 +33,9 @@ internal sealed class ResticProcess(
     /// <summary>A process that only retries requests and refreshes its lock reads less than this.</summary>
     private const int MinProgressBytes = 256 * 1024;
 
+    /// <summary>Stays free for the node's other tasks, or 5 % of a smaller disk.</summary>
+    private const long ReservedBytes = 512L << 20;
+
     /// <summary>For restic to remove its lock after SIGINT.</summary>
     private static readonly TimeSpan StopGrace = TimeSpan.FromSeconds(5);
 
@@ -38,10 +43,22 @@ internal sealed class ResticProcess(
 
     public ResticMeter Meter { get; } = new();
 
+    private string Cache => Path.Combine(home, "cache");
+
+    public static bool IsAlmostFull(string directory) =>
+        DiskSpace.Of(directory) is { } disk && disk.FreeBytes < Math.Min(ReservedBytes, disk.TotalBytes / 20);
+
     /// <exception cref="ResticException">restic could not be started, or stalled</exception>
     public async Task<ResticExit> RunAsync(ResticCall call, CancellationToken ct)
     {
         Directory.CreateDirectory(home, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        // The repository decides how large the cache grows.
+        var hasCache = !IsAlmostFull(home);
+        if (!hasCache)
+        {
+            VolumeFiles.Delete(Cache);
+            call = call with { Arguments = ["--no-cache", .. call.Arguments] };
+        }
         // Deleted at once: restic reads it through this process's descriptor, so a crash leaves nothing behind.
         await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
         using var process = await StartAsync(call, roots);
@@ -51,7 +68,7 @@ internal sealed class ResticProcess(
         var isStalled = false;
         try
         {
-            isStalled = !await WatchAsync(process, call, [reading, writing], ct);
+            isStalled = !await WatchAsync(process, call, hasCache, [reading, writing, errors], ct);
             if (!isStalled)
                 await reading;
         }
@@ -109,7 +126,7 @@ internal sealed class ResticProcess(
         // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
         var start = new ProcessStartInfo(program.SetPriv,
         [
-            "--pdeathsig", "KILL", "--", program.Restic,
+            "--pdeathsig", "KILL", "--", .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
             .. roots is null ? Array.Empty<string>()
                 : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
             .. call.Arguments,
@@ -125,7 +142,7 @@ internal sealed class ResticProcess(
             start.Environment.Remove(name);
         (string Name, string Value)[] variables =
         [
-            ("HOME", home), ("TMPDIR", home), ("RESTIC_CACHE_DIR", Path.Combine(home, "cache")),
+            ("HOME", home), ("TMPDIR", home), ("RESTIC_CACHE_DIR", Cache),
             ("RESTIC_PROGRESS_FPS", "1"), ("RESTIC_REPOSITORY", access.Location), ("RESTIC_PASSWORD", access.Password),
             ("AWS_ACCESS_KEY_ID", access.AccessKey), ("AWS_SECRET_ACCESS_KEY", access.SecretKey),
             ("AWS_DEFAULT_REGION", access.Region),
@@ -139,7 +156,8 @@ internal sealed class ResticProcess(
         name.ToUpperInvariant() is "HTTP_PROXY" or "HTTPS_PROXY" or "NO_PROXY" or "SSL_CERT_FILE" or "SSL_CERT_DIR";
 
     /// <returns>false if the process stalled</returns>
-    private async Task<bool> WatchAsync(Process process, ResticCall call, List<Task> pipes, CancellationToken ct)
+    private async Task<bool> WatchAsync(
+        Process process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
     {
         var exited = process.WaitForExitAsync(ct);
         var (read, steps, advancedAt) = (0L, Meter.Steps, time.GetTimestamp());
@@ -150,7 +168,10 @@ internal sealed class ResticProcess(
             if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
                 await first;
             call.Written?.Invoke(Counter(process.Id, "wchar:"));
-            if (Counter(process.Id, "rchar:") is var now && (now - read >= MinProgressBytes || Meter.Steps != steps))
+            if (hasCache && IsAlmostFull(home))
+                throw new ResticException($"the disk of {home} is almost full: the next attempt uses no cache");
+            var now = Counter(process.Id, "rchar:");
+            if (now - read >= MinProgressBytes || Meter.Steps != steps || Meter.IsBlocked)
                 (read, steps, advancedAt) = (now, Meter.Steps, time.GetTimestamp());
             else if (time.GetElapsedTime(advancedAt) > stallLimit)
                 return false;
@@ -188,7 +209,8 @@ internal sealed class ResticProcess(
     private async Task<ResticExit> ReadErrorsAsync(Process process)
     {
         var (lines, hasReadErrors) = (new Queue<string>(), false);
-        while (await process.StandardError.ReadLineAsync() is { } raw)
+        await ResticRecordStream.ReadLinesAsync(process.StandardError.BaseStream, raw =>
+        {
             foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))
             {
                 hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal)
@@ -200,6 +222,7 @@ internal sealed class ResticProcess(
                 if (lines.Count > MaxErrorLines)
                     lines.Dequeue();
             }
+        }, CancellationToken.None);
         return new ResticExit(0, [.. lines]) { HasReadErrors = hasReadErrors };
     }
 

@@ -10,15 +10,15 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     /// <summary>The newest ones are listed. They fit into one frame.</summary>
     private const int MaxSnapshots = 5000;
 
-    /// <summary>A restore leaves this much free for the node's other tasks, or 5 % of a smaller disk.</summary>
-    private const long ReservedBytes = 512L << 20;
+    private const string NoConfinement =
+        "files cannot be read safely while tasks run, which needs Linux 5.10, nsenter and the right to mount";
 
     /// <summary>A host name of its own hides a precopy from <c>restic restore latest --host</c>.</summary>
     private string PrecopyHost => $"{request.Host}@precopy";
 
     public async Task<ResticResult> ListAsync(bool creates, CancellationToken ct)
     {
-        var (exit, snapshots) = await SnapshotsAsync(request.Host, [ResticSnapshot.Tag], ct);
+        var (exit, snapshots) = await SnapshotsAsync(request.Host, [ResticSnapshot.Tag], request.Snapshot, ct);
         if (!exit.IsRepositoryMissing)
         {
             exit.Require();
@@ -33,6 +33,11 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
     {
         var isPrecopy = request.Operation == ResticOperation.Precopy;
+        using var mount = ConfinedMount.Create(directory);
+        if (mount is null && Environment.IsPrivilegedProcess && request.Operation != ResticOperation.BackUpStopped)
+            return isPrecopy
+                ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {NoConfinement}" }
+                : throw new ResticException($"{NoConfinement}: use --consistency stop, or a dump command");
         var startedAt = time.GetUtcNow();
         if (isPrecopy)
             await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);
@@ -43,14 +48,21 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var (exit, result) = await SaveAsync(
             isPrecopy ? PrecopyHost : request.Host,
             [parent, "--", Path.GetFileName(directory)],
-            call => call with { Directory = Path.GetDirectoryName(directory)! }, ct);
+            call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount }, ct);
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
         if (request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors)
             return result with { Warning = "some files were deleted while they were backed up" };
-        var removal = await restic.RunAsync(new(["forget", result.Snapshot], DiscardAsync), ct);
-        throw new ResticException($"some files could not be read. {exit.Message}" + (removal.Code == 0 ? ""
-            : $". Remove the incomplete snapshot: restic forget {result.Snapshot}"));
+        var error = $"some files could not be read. {exit.Message}";
+        try
+        {
+            await RunAsync(["forget", result.Snapshot], ct);
+            return new ResticResult { Error = error };
+        }
+        catch (ResticException)
+        {
+            return result with { Error = $"{error}. Remove the incomplete snapshot: restic forget {result.Snapshot}" };
+        }
     }
 
     /// <param name="write">throws unless the data is complete, and then no snapshot is saved</param>
@@ -73,7 +85,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             ("monthly", keep.Monthly),
         ];
         string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
-        var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, ct);
+        var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
         exit.Require();
         if (!precopies.IsEmpty)
             await RunAsync(
@@ -81,7 +93,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
             await RunAsync(
-                ["forget", "--prune", "--group-by=host", .. Filter(request.Host, request.Tags), .. rules], ct);
+                ["forget", "--cleanup-cache", "--prune", "--group-by=host", .. Filter(request.Host, request.Tags),
+                    .. rules], ct);
         return new ResticResult();
     }
 
@@ -107,10 +120,13 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         try
         {
             VolumeFiles.Delete(staging);
+            Directory.CreateDirectory(
+                staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            using var mount = ConfinedMount.Create(staging);
             string[] sparse = version.StartsWith("restic 0.14.", StringComparison.Ordinal) ? [] : ["--sparse"];
             var call = new ResticCall(
                 ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
-            (await restic.RunAsync(call with { Written = Measure }, ct)).Require();
+            (await restic.RunAsync(call with { Written = Measure, Mount = mount }, ct)).Require();
             await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
         }
         finally
@@ -123,7 +139,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         void Measure(long written)
         {
             restic.Meter.BytesDone = Math.Clamp(written, restic.Meter.BytesDone, listing.Bytes);
-            if (DiskSpace.Of(directory) is { } disk && disk.FreeBytes < Math.Min(ReservedBytes, disk.TotalBytes / 20))
+            if (ResticProcess.IsAlmostFull(directory))
                 throw new ResticException("the disk is almost full, and the snapshot holds "
                     + $"{Amounts.OfBytes(listing.Bytes)}: free some space, or choose another node");
         }
@@ -144,12 +160,9 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
 
     private static Task DiscardAsync(Stream output, CancellationToken ct) => output.CopyToAsync(Stream.Null, ct);
 
-    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> take) => async (output, ct) =>
-    {
-        using var reader = new StreamReader(output, leaveOpen: true);
-        while (await reader.ReadLineAsync(ct) is { } line)
-            take(ResticOutput.Parse(line) ?? new ResticLine { Message = line });
-    };
+    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> take) => (output, ct) =>
+        ResticRecordStream.ReadLinesAsync(
+            output, line => take(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
 
     private async Task RunAsync(string[] arguments, CancellationToken ct) =>
         (await restic.RunAsync(new(arguments, DiscardAsync), ct)).Require();
@@ -176,23 +189,29 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     }
 
     private async Task<(ResticExit Exit, ImmutableArray<ResticSnapshot> Snapshots)> SnapshotsAsync(
-        string host, ImmutableArray<string> tags, CancellationToken ct)
+        string host, ImmutableArray<string> tags, string idPrefix, CancellationToken ct)
     {
-        var (snapshots, isValid) = (new List<ResticSnapshot>(), true);
+        var (snapshots, isValid) = (new PriorityQueue<ResticSnapshot, DateTimeOffset>(), true);
         var exit = await restic.RunAsync(
             new(["snapshots", "--json", "--no-lock", .. Filter(host, tags)], ReadAsync), ct);
         return exit.Code == 0 && !isValid
             ? throw new ResticException("cannot parse restic's list of snapshots: install version 0.14 or newer")
-            : (exit, [.. snapshots.OrderBy(snapshot => snapshot.Time).TakeLast(MaxSnapshots)]);
+            : (exit, [.. snapshots.UnorderedItems.Select(item => item.Element).OrderBy(snapshot => snapshot.Time)]);
 
         async Task ReadAsync(Stream output, CancellationToken token)
         {
             try
             {
+                await using var records = new ResticRecordStream(output);
                 await foreach (var line in JsonSerializer.DeserializeAsyncEnumerable(
-                    output, ResticJson.Default.ResticLine, token))
-                    if (ResticOutput.IsSnapshotId(line?.Id))
-                        snapshots.Add(ResticOutput.ToSnapshot(line!));
+                    records, ResticJson.Default.ResticLine, token))
+                {
+                    records.EndRecord();
+                    if (ResticOutput.IsSnapshotId(line?.Id) && line!.Id!.StartsWith(idPrefix, StringComparison.Ordinal))
+                        snapshots.Enqueue(ResticOutput.ToSnapshot(line), line.Time);
+                    if (snapshots.Count > MaxSnapshots)
+                        snapshots.Dequeue();
+                }
             }
             catch (JsonException)
             {

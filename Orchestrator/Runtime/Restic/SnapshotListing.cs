@@ -1,3 +1,6 @@
+using System.Text;
+using Orchestrator.Primitives;
+
 namespace Orchestrator.Runtime.Restic;
 
 /// <summary>
@@ -5,7 +8,12 @@ namespace Orchestrator.Runtime.Restic;
 /// </summary>
 internal sealed class SnapshotListing
 {
-    private readonly HashSet<string> _links = new(StringComparer.Ordinal);
+    private const int MaxAmbiguousPaths = 1_000_000;
+
+    /// <summary>By the hash of the path: whether it is a plain file or directory.</summary>
+    private readonly Dictionary<ulong, bool> _ambiguous = [];
+
+    private byte[] _previous = [];
     private string? _root;
     private bool _isValid = true;
 
@@ -22,10 +30,8 @@ internal sealed class SnapshotListing
         if (_root is null)
             (_root, _isValid) = (path, _isValid && type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1);
         else
-            // restic would follow a link that a later entry of the same name is restored through.
-            _isValid &= path.StartsWith($"{_root}/", StringComparison.Ordinal) && !_links.Contains(path);
-        if (type == "symlink")
-            _links.Add(path);
+            // restic would write through a link or device that has the name of another entry.
+            _isValid = _isValid && path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsNew(path, type);
         Bytes += type == "file" ? line.Size : 0;
     }
 
@@ -33,5 +39,22 @@ internal sealed class SnapshotListing
     /// <exception cref="ResticException">the snapshot is not one directory with unique names</exception>
     public string RequireRoot() => _isValid && _root is not null
         ? _root
-        : throw new ResticException("the snapshot is not a backup of a volume: it must hold exactly one directory");
+        : throw new ResticException("the snapshot is not a backup of a volume: it must hold exactly one directory, "
+            + "and no path twice");
+
+    /// <summary>restic sorts each directory by bytes, so unique paths ascend if the separator sorts first.</summary>
+    private bool IsNew(string path, string type)
+    {
+        // The listing replaces bytes that are not UTF-8, so different names may look equal, and their order is lost.
+        if (path.Contains('\uFFFD', StringComparison.Ordinal))
+        {
+            var (hash, isPlain) = (StableHash.Of(path), type is "file" or "dir");
+            return _ambiguous.TryAdd(hash, isPlain)
+                ? _ambiguous.Count <= MaxAmbiguousPaths
+                : isPlain && _ambiguous[hash];
+        }
+        var previous = _previous;
+        _previous = Encoding.UTF8.GetBytes(path.Replace('/', '\0'));
+        return previous.AsSpan().SequenceCompareTo(_previous) < 0;
+    }
 }

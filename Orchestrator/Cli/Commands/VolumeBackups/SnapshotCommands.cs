@@ -11,7 +11,7 @@ namespace Orchestrator.Cli.Commands.VolumeBackups;
 internal static class SnapshotCommands
 {
     private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(5);
-    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size"];
+    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster"];
 
     public static CliCommand BuildList() => new(
         "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
@@ -41,7 +41,7 @@ internal static class SnapshotCommands
         [
             "swarmnet volume restore shop_data",
             "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
-            "swarmnet volume restore --command 'psql -U postgres' shop_data",
+            "swarmnet volume restore --command 'pg_restore -U postgres -d shop --clean --if-exists -1' shop_data",
         ],
         Usage = "VOLUME",
         MinArguments = 1,
@@ -50,7 +50,7 @@ internal static class SnapshotCommands
         Flags =
         [
             .. RepositoryFlags.Create(),
-            Flag.Text("--snapshot", "Snapshot to restore (default: the newest)", "id"),
+            Flag.Text("--snapshot", "Snapshot to restore (default: this cluster's newest)", "id"),
             Flag.Text("--node", "Node for the restored copy (default: the volume's node)", "node"),
             Flag.Text("--from", "Restore a snapshot of this other volume", "volume"),
             Flag.Text("--command", "Command in the running task that reads a dump from standard input", "command"),
@@ -72,6 +72,7 @@ internal static class SnapshotCommands
             new("Age", "AGE", one => Ages.Ago(one.Time, run.Now)),
             new("Kind", "KIND", one => one.Kind),
             new("Size", "SIZE", one => one.Bytes > 0 ? Amounts.OfBytes(one.Bytes) : ""),
+            new("Cluster", "CLUSTER", one => one.OtherCluster ?? "this"),
         ];
         if (run.IsOn("--quiet"))
             foreach (var snapshot in snapshots)

@@ -111,7 +111,7 @@ internal static class VolumeBackupCommand
         {
             Repository = RepositoryFlags.Apply(run, like.Repository),
             Consistency = consistency,
-            Command = command ?? (consistency == "command" ? old.Command : null),
+            Command = command,
             MaxDowntime = run.Parse("--max-downtime", DurationSyntax.ParseNanoseconds)
                 ?? (consistency == "stop" ? old.MaxDowntime : null),
             Schedule = schedule,
