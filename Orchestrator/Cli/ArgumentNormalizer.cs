@@ -37,7 +37,8 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
             }
             if (word.Length > 1 && word[0] == '-')
                 i = word[1] == '-' ? ReadLong(words, i) : ReadShort(words, i);
-            else if (stopAtFirstArgument)
+            else if (stopAtFirstArgument
+                && (_arguments.Count > 0 || command is not CliCommand { HasTargetBeforeCommand: true }))
             {
                 _arguments.AddRange(words.Skip(i));
                 break;
@@ -79,7 +80,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         {
             var name = "-" + word[at];
             var rest = word[(at + 1)..];
-            if (Globals is not null && GlobalOptions.MayFollowCommand(name) && Find(name) is null)
+            if (Globals is not null && GlobalOptions.MayFollowCommand(name) && Find(name) is null && !LacksDash(word))
             {
                 Globals = Globals.With(name, rest.Length == 0 ? ValueAfter(words, i, name) : rest.TrimStart('='));
                 return rest.Length == 0 ? i + 1 : i;
@@ -95,6 +96,10 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         }
         return i;
     }
+
+    /// <summary><c>-name</c> is a mistyped <c>--name</c>, and not the namespace <c>ame</c>.</summary>
+    private bool LacksDash(string word) =>
+        "-" + word.Split('=')[0] is var name && (Find(name) is not null || GlobalOptions.MayFollowCommand(name));
 
     private int RequestHelp(int i)
     {

@@ -43,6 +43,9 @@ internal sealed class CliCommand : Command
     /// <summary>Flags end at the first argument: what follows is a command line of its own.</summary>
     public bool StopsAtFirstArgument { get; init; }
 
+    /// <summary>With <see cref="StopsAtFirstArgument"/>: flags end at the second argument instead.</summary>
+    public bool HasTargetBeforeCommand { get; init; }
+
     /// <summary>The command passes signals on, so Ctrl-C and SIGTERM do not cancel it.</summary>
     public bool ForwardsSignals { get; init; }
 

@@ -33,6 +33,9 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlac
 {
     /// <summary>Null unless the image is to be built.</summary>
     public PlannedBuild? Build { get; init; }
+
+    /// <summary>If the spec has no number of replicas, the present one is raised to this.</summary>
+    public ulong? MinReplicas { get; init; }
 }
 
 /// <param name="Image"><c>name:tag</c></param>

@@ -52,7 +52,9 @@ internal static class DocumentedRoutes
     [
         new("GET /swarmnet/v1/services/{id}/revisions", "listServiceRevisions", "List the stored revisions of a service")
         {
-            Parameters = [ServiceId], Response = RouteBody.Of(WireJson.Default.IReadOnlyListRevisionDto), Errors = [404],
+            Parameters = [ServiceId, new("spec", "Number of the revision whose spec is included", "integer")],
+            Response = RouteBody.Of(WireJson.Default.IReadOnlyListRevisionDto),
+            Errors = [404],
         },
         new("POST /swarmnet/v1/services/{id}/changes", "planServiceUpdate", "Preview an update of a service")
         {

@@ -8,7 +8,10 @@ namespace Orchestrator.Api.Tasks;
 /// <summary>Selects the running task that a user means.</summary>
 internal static class TaskTargets
 {
-    /// <param name="text">a service, <c>SERVICE.SLOT</c>, <c>SERVICE.NODE</c>, or a task's name, id or prefix</param>
+    private const string OrdinalSuffix = "-{{.Task.Ordinal}}";
+
+    /// <param name="text">a service, <c>SERVICE.SLOT</c>, <c>SERVICE.NODE</c>, a StatefulSet's <c>NAME-ORDINAL</c>, or
+    /// a task's name, id or prefix</param>
     /// <param name="container">empty for the main container</param>
     /// <exception cref="ApiException">nothing has that name, or no such task is running</exception>
     public static ServiceTask Find(StateSnapshot state, string text, string container = "") =>
@@ -54,9 +57,31 @@ internal static class TaskTargets
                 && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, place)).ToList() is [_, ..] tasks)
                 return tasks;
         }
+        if (WithOrdinal(state, text) is { } replicas)
+            return replicas;
         return state.Tasks.Any(row => row.Key.StartsWith(text, StringComparison.Ordinal))
             ? [Lookups.Task(state, text)]
             : throw ApiException.Missing($"service or task {text} not found");
+    }
+
+    /// <returns>null unless the text is the name or host name of a service with ordinals, and an ordinal</returns>
+    private static IEnumerable<ServiceTask>? WithOrdinal(StateSnapshot state, string text)
+    {
+        var dash = text.LastIndexOf('-');
+        if (dash <= 0 || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var at))
+            return null;
+        var stem = text[..dash];
+        var services = state.ServiceNamed(stem) is { } named
+            && named.Spec.Template.Container.Hostname.EndsWith(OrdinalSuffix, StringComparison.Ordinal)
+            ? [named]
+            : state.Services.Values.Where(one => one.Spec.Template.Container.Hostname == stem + OrdinalSuffix).ToList();
+        return services switch
+        {
+            [] => null,
+            [var only] => state.TasksOf(only.Id).Values.Where(task => task.Slot == at + 1L),
+            _ => throw ApiException.Conflict(
+                $"several services have a task {text}: use the name that \"swarmnet get pods\" shows"),
+        };
     }
 
     private static bool IsAt(StateSnapshot state, ServiceTask task, string place) =>

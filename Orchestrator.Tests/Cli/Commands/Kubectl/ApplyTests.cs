@@ -131,11 +131,13 @@ public sealed class ApplyTests
     }
 
     [Test]
-    public async Task A_claim_in_use_gets_another_volume_only_with_its_workload()
+    public async Task A_claim_in_use_gets_another_volume_only_after_its_workload_is_deleted()
     {
         var volume = Object("PersistentVolume", "disk", "spec: { hostPath: { path: /srv/disk } }");
         await cluster.ApplyAsync(Claim + Database);
         Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", volume), Does.Contain("Deployment/db would start on other data"));
+        await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", volume + Database);
+        await cluster.OkAsync("delete deployment db");
         await cluster.ApplyAsync(volume + Database);
         Assert.That(cluster.Service("db").Spec.Template.Container.Mounts.Single().Source, Is.EqualTo("/srv/disk"));
         await cluster.RefusedAsync(ExitCode.Conflict, "delete pv disk");
@@ -163,6 +165,68 @@ public sealed class ApplyTests
         Assert.That(
             () => AppliedObjectAdmission.Admit(new Caller("dev", BuiltInRoles.Find("deployer")!), [Change.Create(config)]),
             isRefused ? Throws.Exception.Message.Contains("needed to apply") : Throws.Nothing);
+    }
+
+    [Test]
+    public async Task Claims_of_two_namespaces_do_not_share_a_volume()
+    {
+        var objects = Object("Namespace", "blue") + InNamespace("blue", Claim + Database) + Claim + Database;
+        Assert.That(
+            await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", objects + Object("PersistentVolume", "disk", "spec: { hostPath: { path: /srv/disk } }")),
+            Does.Contain("blue, default would share persistentvolume/disk"));
+        await cluster.ApplyAsync(objects + Object("PersistentVolume", "disk", "spec: { hostPath: { path: /srv/disk }, claimRef: { namespace: blue, name: data } }"));
+        Assert.That(cluster.Service("db").Spec.Template.Container.Mounts.Single().Source, Is.EqualTo("data"));
+    }
+
+    [TestCase("a: y")]
+    [TestCase("a: y, b: z")]
+    public async Task A_job_does_not_run_again_for_a_changed_secret(string keys)
+    {
+        await cluster.ApplyAsync(Secret("db", "a: x") + Object(
+            "Job", "migrate", $"spec: {{ template: {{ spec: {{ restartPolicy: Never, containers: [{{ name: a, image: registry.test/a:1, {UsesSecret} }}] }} }} }}", "batch/v1"));
+        var job = cluster.Service("migrate").Job;
+        await cluster.ApplyAsync(Secret("db", keys));
+        Assert.That(cluster.Service("migrate").Job, Is.Not.Null.And.EqualTo(job));
+    }
+
+    [Test]
+    public async Task No_workload_is_sent_while_a_stored_NetworkPolicy_is_invalid()
+    {
+        await cluster.ApplyAsync(Object("NetworkPolicy", "deny", "spec: { podSelector: {} }", "networking.k8s.io/v1"));
+        await cluster.OkAsync($"config update {cluster.State.Configs.Values.Single().Name} -", "kind: [");
+        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, "apply -f -", Deployment("web")), Does.Contain("NetworkPolicy is invalid"));
+        await cluster.OkAsync("delete netpol deny");
+        await cluster.ApplyAsync(Deployment("web"));
+    }
+
+    [Test]
+    public async Task A_record_that_fails_does_not_keep_the_later_ones_from_being_stored()
+    {
+        await cluster.ApplyAsync(Object("ServiceAccount", "a"));
+        var name = cluster.State.Configs.Values.Single().Name;
+        await cluster.OkAsync("delete sa a");
+        await cluster.OkAsync($"config create {name} -", "taken");
+        Assert.That((await cluster.RunAsync("apply -f -", Object("ServiceAccount", "a") + Claim)).ExitCode, Is.EqualTo(ExitCode.Conflict));
+        Assert.That(await cluster.ApplyAsync(Claim), Does.EndWith("unchanged\n"));
+    }
+
+    [Test]
+    public async Task A_Helm_test_is_skipped_and_leaves_an_object_of_its_name_alone()
+    {
+        var hook = Secret("db, annotations: { helm.sh/hook: test }", "b: y");
+        await cluster.ApplyAsync(Secret("db", "a: x"));
+        var index = cluster.State.Index;
+        Assert.That(await cluster.ApplyAsync(hook), Is.EqualTo("secret/db skipped (Helm hook)\n"));
+        Assert.That((await cluster.OkAsync("delete -f -", hook), cluster.State.Index), Is.EqualTo(("", index)));
+    }
+
+    [Test]
+    public async Task A_Compose_stack_of_the_same_name_prunes_nothing_that_was_applied()
+    {
+        await cluster.ApplyAsync(Deployment("web") + NodePort);
+        Assert.That(
+            await cluster.OkAsync("stack deploy -d --prune --resolve-image never -c - applied", "services: { a: { image: registry.test/a:1 } }"),
+            Does.Not.Contain("Removing"));
     }
 
     [Test]

@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Cli;
 using Orchestrator.Cli.Commands.Kubectl;
+using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Model;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -82,6 +84,54 @@ public sealed class GetAndRolloutTests
     }
 
     [Test]
+    public async Task Undo_keeps_the_current_version_of_a_secret()
+    {
+        const string Env = "envFrom: [{ secretRef: { name: db } }]";
+        await cluster.ApplyAsync(Secret("db", "a: x") + Deployment("web", container: Env));
+        await cluster.ApplyAsync(Deployment("web", "registry.test/app:2", container: Env));
+        await cluster.ApplyAsync(Secret("db", "a: y"));
+        await cluster.OkAsync("rollout undo deployment web");
+        var container = cluster.Service("web").Spec.Template.Container;
+        Assert.That((container.Image, container.Secrets.Single().Id), Is.EqualTo(("registry.test/app:1", cluster.State.Secrets.Values.Single(one => !one.IsReplaced).Id)));
+    }
+
+    [Test]
+    public async Task A_kind_alone_restarts_all_its_workloads()
+    {
+        await cluster.ApplyAsync(Deployment("b") + Deployment("a") + StatefulSet("db"));
+        Assert.That(await cluster.OkAsync("rollout restart deployment"), Is.EqualTo("deployment.apps/a restarted\ndeployment.apps/b restarted\n"));
+        await cluster.RefusedAsync(ExitCode.Usage, "rollout undo deployment");
+    }
+
+    [TestCase("apply -f -", "db")]
+    [TestCase("stack deploy -d -c - shop", "shop_db")]
+    public async Task The_pods_of_a_StatefulSet_have_ordinals(string command, string service)
+    {
+        await cluster.OkAsync(command, StatefulSet("db"));
+        await cluster.Host.AddTaskAsync(cluster.Service(service), 1, TaskState.Running, FakeNode.Id.Value);
+        var second = await cluster.Host.AddTaskAsync(cluster.Service(service), 2, TaskState.Running, FakeNode.Id.Value);
+        foreach (var name in new List<string> { "db-1", $"{service}-1", $"{service}.2" })
+        {
+            Assert.That(await cluster.OkAsync($"get pod {name} -o name"), Is.EqualTo($"pod/{service}-1\n"));
+            Assert.That(TaskTargets.Find(cluster.State, name).Key, Is.EqualTo(second.Key));
+        }
+    }
+
+    [TestCase("web -n blue -it -- sh -c x", "blue", "--interactive=true --tty=true -- web sh -c x")]
+    [TestCase("web ls -t -- -n", null, "-- web ls -t -- -n")]
+    public void Flags_of_exec_may_follow_the_pod(string line, string? space, string tokens)
+    {
+        var normal = new ArgumentNormalizer(ExecCommand.Build(), "exec", stopAtFirstArgument: true) { Globals = new([]) }.Read(line.Split(' '));
+        Assert.That((normal.Globals!.Namespace, string.Join(' ', normal.Tokens)), Is.EqualTo((space, tokens)));
+    }
+
+    [TestCase("service create -name web registry.test/app:1", "unknown flag: -n")]
+    [TestCase("get pods -namespace=blue", "unknown flag: -n")]
+    [TestCase("logs web -c a --all-containers", "mutually exclusive")]
+    public async Task Mistaken_flags_are_refused(string line, string expected) =>
+        Assert.That(await cluster.RefusedAsync(ExitCode.Usage, line), Does.Contain(expected));
+
+    [Test]
     public async Task A_restart_survives_the_next_apply()
     {
         await cluster.ApplyAsync(Deployment("web"));
@@ -133,6 +183,8 @@ public sealed class GetAndRolloutTests
     [TestCase(34_560_000, "400d")]
     public void Ages_are_written_as_kubectl_writes_them(int seconds, string expected) =>
         Assert.That(KubeRow.Age(TimeSpan.FromSeconds(seconds)), Is.EqualTo(expected));
+
+    private static string StatefulSet(string name) => Deployment(name).Replace("kind: Deployment", "kind: StatefulSet", StringComparison.Ordinal);
 
     private Task<ServiceTask> AddTaskAsync(int slot, TaskState state) => cluster.Host.AddTaskAsync(cluster.Service("web"), slot, state, FakeNode.Id.Value);
 

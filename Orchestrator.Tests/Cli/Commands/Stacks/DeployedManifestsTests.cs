@@ -44,7 +44,7 @@ public sealed class DeployedManifestsTests
             return;
         var index = host.State.Index;
         var again = await RunAsync(host, apply);
-        Assert.That(again.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries), Is.Not.Empty.And.All.EndsWith(" unchanged"), again.Error);
+        Assert.That(again.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries), Is.Not.Empty.And.All.Match(@" (unchanged|skipped \(Helm hook\))$"), again.Error);
         Assert.That((again.Error, host.State.Index), Is.EqualTo(("", index)));
         Assert.That(await OkAsync(host, ["get", "all", "-A", "-o", "json"]), Does.Contain("\"items\""));
         var deleted = await RunAsync(host, ["delete", "-f", folder]);

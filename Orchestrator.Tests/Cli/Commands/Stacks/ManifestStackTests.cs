@@ -1,5 +1,8 @@
 using System.Text;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Cli;
+using Orchestrator.Cli.Commands.Stacks;
+using Orchestrator.Compose;
 using Orchestrator.Store;
 using Orchestrator.Tests.Cli.Commands.Kubectl;
 using static Orchestrator.Tests.Cli.Commands.Kubectl.ManifestCluster;
@@ -29,8 +32,8 @@ public sealed class ManifestStackTests
         var objects = Shop + Object("Job", "migrate", Job, "batch/v1");
         Assert.That(await cluster.OkAsync(Deploy, objects), Is.EqualTo("""
             Creating network pods
-            Creating secret shop_db.password
             Creating service name shop_web
+            Creating secret shop_db.password
             Creating service shop_web
             Creating service shop_migrate
 
@@ -52,6 +55,59 @@ public sealed class ManifestStackTests
         await cluster.OkAsync(Deploy, Deployment("web"));
         Assert.That(cluster.Service("shop_web").Spec.Template.Pod, Is.Null);
         Assert.That(cluster.Secrets().Concat(cluster.ServiceNames()), Is.Empty, "pruned");
+    }
+
+    [Test]
+    public async Task New_names_are_created_before_anything_is_pruned()
+    {
+        await cluster.OkAsync(Deploy, Deployment("old"));
+        Assert.That(await cluster.OkAsync(Deploy, Shop), Does.StartWith("Creating service name shop_web\nRemoving service shop_old\n"));
+    }
+
+    [TestCase("hostPath: { path: /srv/disk }")]
+    [TestCase("nfs: { server: files.test, path: /disk }")]
+    public async Task A_mount_does_not_move_between_a_named_volume_and_a_PersistentVolume(string source)
+    {
+        var volume = Object("PersistentVolume", "disk", $"spec: {{ {source} }}");
+        var objects = Object("PersistentVolumeClaim", "data", "spec: { accessModes: [ReadWriteOnce] }") + Deployment(
+            "db", spec: "", container: "volumeMounts: [{ name: d, mountPath: /d }]", pod: "volumes: [{ name: d, persistentVolumeClaim: { claimName: data } }]");
+        await cluster.OkAsync(Deploy, objects);
+        Assert.That(await cluster.RefusedAsync(ExitCode.Conflict, Deploy, objects + volume), Does.Contain("other data").And.Contain("service rm shop_db"));
+        await cluster.OkAsync("service rm shop_db");
+        await cluster.OkAsync(Deploy, objects + volume);
+        await cluster.RefusedAsync(ExitCode.Conflict, Deploy, objects);
+    }
+
+    [Test]
+    public async Task Replicas_above_the_quota_of_the_same_files_change_nothing() => Assert.That(
+        await cluster.RefusedAsync(ExitCode.Conflict, Deploy, Shop + Object("ResourceQuota", "q", "spec: { hard: { pods: 1 } }")),
+        Does.Contain("2 replicas are requested, and 1 tasks"));
+
+    [Test]
+    public async Task A_key_that_changes_only_its_case_is_refused_before_any_change()
+    {
+        await cluster.OkAsync(Deploy, Secret("db", "key: x") + Deployment("old"));
+        Assert.That(await cluster.RefusedAsync(ExitCode.NotFound, Deploy, Secret("db", "KEY: x")), Does.Contain("only in case"));
+    }
+
+    [TestCase(null, 3UL)]
+    [TestCase(2UL, 3UL)]
+    [TestCase(7UL, 7UL)]
+    public void A_minimum_only_raises_the_present_replicas(ulong? present, ulong expected)
+    {
+        var plan = new StackPlan
+        {
+            Name = "shop", IsFromManifests = true, Networks = [], Secrets = [], Configs = [], Warnings = [],
+            Services = [new("web", Spec(null), new ComposePlace(new ComposeFile("a", "a", ""), 1)) { MinReplicas = 3 }],
+        };
+        var state = new StackState { Services = present is null ? [] : [new ServiceDto { Spec = Spec(present) }] };
+        Assert.That(StackSteps.Between(plan, state, prunes: false).Services.Single().Wanted.Mode!.Replicated!.Replicas, Is.EqualTo(expected));
+
+        static ServiceSpecDto Spec(ulong? replicas) => new()
+        {
+            Name = "shop_web", TaskTemplate = new(), Mode = new() { Replicated = new() { Replicas = replicas } },
+            Labels = new Dictionary<string, string> { ["com.docker.stack.namespace"] = "shop" },
+        };
     }
 
     [Test]

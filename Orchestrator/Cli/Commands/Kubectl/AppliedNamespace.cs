@@ -1,7 +1,9 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Access;
 using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Compose;
+using Orchestrator.Compose.Reading;
 using Orchestrator.Manifests;
 
 namespace Orchestrator.Cli.Commands.Kubectl;
@@ -27,12 +29,16 @@ internal sealed class AppliedNamespace
     /// <summary>The origins of the stored objects that are deleted, or whose services are gone.</summary>
     public required IReadOnlySet<string> Forgotten { get; init; }
 
+    /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
+    private Func<Manifest, bool> Uses { get; init; } = _ => false;
+
     /// <summary>
     /// Sorts objects into namespaces. One that belongs to no namespace in Kubernetes, such as a PersistentVolume, goes
-    /// to the namespaces of the others, where it is translated with them.
+    /// to the namespaces of the others, where it is translated with them. Skipped Helm hooks go nowhere.
     /// </summary>
     public static ILookup<string, Manifest> Group(Invocation run, string current, IReadOnlyList<Manifest> manifests)
     {
+        manifests = [.. manifests.Where(one => !IsSkippedHook(one))];
         var own = manifests.Where(one => !KubeKind.Of(one).IsClusterWide).ToList();
         if (run.Globals.Namespace is { } flag && own.Find(one => NamespaceOf(one) != flag) is { } other)
             throw CliException.Usage(
@@ -48,6 +54,13 @@ internal sealed class AppliedNamespace
 
         string NamespaceOf(Manifest one) => one.Namespace.Length > 0 ? one.Namespace : current;
     }
+
+    /// <summary>Helm creates it only for a test, a rollback or a removal, so the translator leaves it out.</summary>
+    public static bool IsSkippedHook(Manifest manifest) =>
+        ((manifest.Body.Find("metadata") as YamlMap)?.Find("annotations") as YamlMap)?.Find(Manifest.HookAnnotation)
+            is YamlText { IsNull: false, Text: var events }
+        && !events.Contains("install", StringComparison.Ordinal)
+        && !events.Contains("upgrade", StringComparison.Ordinal);
 
     /// <summary>The origins of stored objects, and of those that an interrupted command created but did not store.
     /// </summary>
@@ -69,10 +82,28 @@ internal sealed class AppliedNamespace
                 throw CliException.Usage(
                     $"{KubeName.Of(one)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
                     $"at {one.Place}");
-        return new AppliedNamespace(state)
+        var result = new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, space, state, steps, ct), Records = records, Forgotten = steps.Gone,
+            Uses = steps.Uses,
         };
+        if (!result.Step.IsNew)
+            await result.RequirePermissionsAsync(targets.In(space), ct);
+        return result;
+    }
+
+    /// <summary>Each namespace is translated alone, so the translator does not see another's claims.</summary>
+    public static void RefuseSharedVolumes(IReadOnlyList<AppliedNamespace> spaces, IEnumerable<Manifest> given)
+    {
+        foreach (var volume in given.Where(one => spaces.Count > 1 && KubeKind.Of(one) == KubeKind.PersistentVolume))
+            if (spaces.Where(space => space.Uses(volume)).Select(space => space.Step.Name).ToList()
+                is [_, _, ..] users)
+                throw new CliException(
+                    ExitCode.Conflict,
+                    $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
+                    + "nothing was sent", $"at {volume.Place}",
+                    "Give the volume a claimRef with the namespace and name of one claim, and remove its name from "
+                    + "the others.");
     }
 
     /// <param name="deleted">origins</param>
@@ -109,8 +140,19 @@ internal sealed class AppliedNamespace
         TargetNamespaces targets, IReadOnlyList<AppliedNamespace> spaces, CancellationToken ct)
     {
         await targets.SendAsync([.. spaces.Select(space => space.Step)], TextWriter.Null, ct);
+        CliException? refusal = null;
         foreach (var space in spaces)
-            await space.StoreAsync(targets.In(space.Step.Name), ct);
+            foreach (var (origin, write) in space.Writes(targets.In(space.Step.Name), ct))
+                try
+                {
+                    await StackDeployment.GuardAsync(origin, write);
+                }
+                catch (CliException e) when (e.Status is not null)
+                {
+                    refusal ??= e; // the other objects are live, and "delete" needs their records
+                }
+        if (refusal is not null)
+            throw refusal;
     }
 
     /// <summary>Adds the removal of services and service names that were not applied.</summary>
@@ -152,10 +194,11 @@ internal sealed class AppliedNamespace
         TargetNamespaces targets, string space, StackState state, ApplySteps steps, CancellationToken ct)
     {
         if (steps.Rebound.ToList() is [_, ..] rebound)
+            throw targets.In(space).Hints.Apply(StackConflicts.OtherData(rebound));
+        if (steps.MissingPolicies.ToList() is [_, ..] policies)
             throw new CliException(
-                ExitCode.Conflict, $"{StackConflicts.Describe(rebound)} would start on other data, so nothing was sent",
-                "a claim that is in use would get another volume",
-                "If you intend that, apply or delete the workload in the same command.");
+                ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
+                string.Join('\n', policies), "Apply a corrected NetworkPolicy, or delete it.");
         state = await state.CompareSecretsAsync(targets.In(space), steps.Plan, ct);
         return await targets.CheckAsync(space, steps.Quota, steps.Plan, state, steps.Between(state), ct);
     }
@@ -165,17 +208,33 @@ internal sealed class AppliedNamespace
             .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels))
             .Where(labels => StackNames.Of(labels) == StackNames.Applied).Select(StackNames.OriginOf).OfType<string>();
 
-    private async Task StoreAsync(Invocation run, CancellationToken ct)
+    /// <summary>The managers check these when the object is stored, which is after all other changes.</summary>
+    private async Task RequirePermissionsAsync(Invocation run, CancellationToken ct)
+    {
+        var kinds = Records.Where(pair => _stored.GetValueOrDefault(pair.Key)?.Has(pair.Value) != true)
+            .Select(pair => KubeName.OfOrigin(pair.Key)?.Kind).ToHashSet();
+        await RequireAsync(KubeKind.PersistentVolume, "use", "host-mount");
+        await RequireAsync(KubeKind.ResourceQuota, "update", "namespace");
+
+        async Task RequireAsync(KubeKind kind, string verb, string target)
+        {
+            if (kinds.Contains(kind) && (await run.Api.GetIdentityAsync(null, verb, target, ct)).Allowed == false)
+                throw new CliException(
+                    ExitCode.Failed, $"applying a {kind.Name} in namespace {Step.Name} needs the permission "
+                    + $"\"{verb} {target}\", so nothing was sent", null, "Ask an administrator to apply it.");
+        }
+    }
+
+    private IEnumerable<(string Origin, Func<Task> Write)> Writes(Invocation run, CancellationToken ct)
     {
         var kind = TaskFileClient.Config;
         foreach (var (origin, record) in Records)
             if (_stored.GetValueOrDefault(origin) is not { } stored)
-                await StackDeployment.GuardAsync(origin, () => run.Api.CreateFileAsync(kind, record, ct));
+                yield return (origin, () => run.Api.CreateFileAsync(kind, record, ct));
             else if (!stored.Has(record))
-                await StackDeployment.GuardAsync(
-                    origin, () => run.Api.CreateFileVersionAsync(kind, stored.Config.Id, record, ct));
+                yield return (origin, () => run.Api.CreateFileVersionAsync(kind, stored.Config.Id, record, ct));
         foreach (var (origin, stored) in _stored)
             if (Forgotten.Contains(origin) && !Records.ContainsKey(origin))
-                await StackDeployment.GuardAsync(origin, () => run.Api.RemoveFileAsync(kind, stored.Config.Id, ct));
+                yield return (origin, () => run.Api.RemoveFileAsync(kind, stored.Config.Id, ct));
     }
 }

@@ -28,13 +28,16 @@ internal static class ApplyCommand
         var spaces = new List<AppliedNamespace>();
         foreach (var given in groups)
             spaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
+        AppliedNamespace.RefuseSharedVolumes(spaces, manifests);
         if (dryRun is null)
             await AppliedNamespace.SendAsync(targets, spaces, ct);
         foreach (var manifest in manifests)
         {
             var name = KubeName.Of(manifest);
-            var space = spaces.First(one => groups[one.Step.Name].Contains(manifest));
-            run.Out.WriteLine($"{name} {space.OutcomeOf(name)}{dryRun}");
+            var outcome = AppliedNamespace.IsSkippedHook(manifest)
+                ? "skipped (Helm hook)"
+                : spaces.First(one => groups[one.Step.Name].Contains(manifest)).OutcomeOf(name);
+            run.Out.WriteLine($"{name} {outcome}{dryRun}");
         }
         return ExitCode.Ok;
     }

@@ -17,6 +17,7 @@ internal sealed class ApplySteps
     private readonly AppliedPlan _after;
     private readonly HashSet<string> _named;
     private readonly IReadOnlyCollection<string> _deleted;
+    private readonly Func<Manifest?, AppliedPlan> _translateWithout;
 
     /// <param name="deleted">origins</param>
     /// <exception cref="ComposeException">the objects are invalid, or others need those that are deleted</exception>
@@ -31,7 +32,9 @@ internal sealed class ApplySteps
         Gone = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
         var kept = stored.Where(one => !_named.Contains(one.Origin) && !Gone.Contains(one.Origin));
-        _after = AppliedPlan.Of(space, kept, given, _before.Invalid.ContainsKey);
+        _translateWithout = omitted =>
+            AppliedPlan.Of(space, kept, [.. given.Where(one => one != omitted)], _before.Invalid.ContainsKey);
+        _after = _translateWithout(null);
         Plan = Select();
     }
 
@@ -70,6 +73,27 @@ internal sealed class ApplySteps
     /// <summary>Workloads that the command does not name, but that would start on other data.</summary>
     public IEnumerable<ServiceSpecDto> Rebound => Plan.Services.Select(service => service.Spec)
         .Where(spec => !IsNamed(spec.Labels) && Storage(LiveService(spec.Name)!.Spec).Except(Storage(spec)).Any());
+
+    /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
+    public IEnumerable<string> MissingPolicies => _after.Invalid
+        .Where(pair => !Plan.Services.IsEmpty && KubeName.OfOrigin(pair.Key)?.Kind.Name == "NetworkPolicy")
+        .Select(pair => $"{pair.Key}: {pair.Value.Text}").Order(StringComparer.Ordinal);
+
+    /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
+    public bool Uses(Manifest volume)
+    {
+        try
+        {
+            return !Sources(_translateWithout(volume)).SequenceEqual(Sources(_after));
+        }
+        catch (ComposeException)
+        {
+            return true;
+        }
+
+        static IEnumerable<string?> Sources(AppliedPlan plan) =>
+            plan.Stack.Services.SelectMany(service => Storage(service.Spec));
+    }
 
     /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
     public StackSteps Between(StackState state)
@@ -119,10 +143,20 @@ internal sealed class ApplySteps
         if (IsNamed(service.Spec.Labels))
             return service;
         // A stored object alone creates nothing: a user with fewer permissions may have written it.
-        return _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is { } before
-            && LiveService(name) is { } live && !SpecMerge.AreSame(before.Spec, service.Spec)
-            ? service with { Spec = SpecMerge.Onto(live.Spec, before.Spec, service.Spec) }
-            : null;
+        if (_before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before
+            || LiveService(name) is not { } live)
+            return null;
+        // Another template would run a job again.
+        var after = live.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
+            && new KubeWorkload(live).Name.Kind != KubeKind.CronJob
+            ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate }
+            : service.Spec;
+        var raisesMinimum = after.Mode is { Replicated.Replicas: null }
+            && service.MinReplicas > (before.MinReplicas ?? 0);
+        if (!raisesMinimum && SpecMerge.AreSame(before.Spec, after))
+            return null;
+        var merged = SpecMerge.Onto(live.Spec, before.Spec, after);
+        return service with { Spec = raisesMinimum ? merged with { Mode = after.Mode } : merged };
     }
 
     private bool IsSent(ServiceNameSpecDto name) => IsNamed(name.Labels)

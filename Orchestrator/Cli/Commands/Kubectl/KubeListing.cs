@@ -45,6 +45,7 @@ internal static class KubeListing
         ];
     }
 
-    public static KubeRow? Find(IEnumerable<KubeRow> rows, KubeName name) =>
-        KubeWorkload.Find(rows.Where(row => row.Name.Kind == name.Kind), name, row => row.Name.Name, row => row.Alias);
+    public static KubeRow? Find(IReadOnlyList<KubeRow> rows, KubeName name) =>
+        KubeWorkload.Find(rows.Where(row => row.Name.Kind == name.Kind), name, row => row.Name.Name, row => row.Alias)
+        ?? rows.FirstOrDefault(row => row.Name.Kind == name.Kind && row.TaskName == name.Name);
 }

@@ -11,6 +11,9 @@ internal sealed record KubeRow(KubeName Name, string Id, DateTimeOffset CreatedA
     /// <summary>Another name by which it is found.</summary>
     public string? Alias { get; init; }
 
+    /// <summary>Of a pod that is shown under another name.</summary>
+    public string? TaskName { get; init; }
+
     public string Namespace { get; init; } = "";
 
     public IReadOnlyDictionary<string, string>? Labels { get; init; }

@@ -26,8 +26,8 @@ internal static class PodRows
         new([.. containers.Select(one => new JsonObject { ["name"] = one.Name, ["image"] = one.Image })]);
 
     /// <summary>
-    /// A slot's current task is <c>SERVICE.SLOT</c>, and others there have their full names. Tasks that have ended are
-    /// shown only if nothing replaces them.
+    /// A slot's current task is <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet, and others there have
+    /// their full names. Tasks that have ended are shown only if nothing replaces them.
     /// </summary>
     /// <param name="tasks">of the workload, with its history</param>
     /// <param name="hosts">host names by node id</param>
@@ -44,10 +44,20 @@ internal static class PodRows
                 var name = task == ordered[0]
                     ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(place.Key, place.Key)}"
                     : $"{workload.Service.Spec.Name}.{place.Key}.{task.Id}";
-                yield return Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), hasFailed);
+                var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), hasFailed);
+                yield return task == ordered[0] && workload.Name.Kind == KubeKind.StatefulSet
+                    ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
+                    : row;
             }
         }
     }
+
+    private static KubeRow WithOrdinal(KubeRow row, KubeWorkload workload, string ordinal) => row with
+    {
+        Name = row.Name with { Name = $"{workload.Service.Spec.Name}-{ordinal}" },
+        Alias = $"{workload.Alias}-{ordinal}",
+        TaskName = row.Name.Name,
+    };
 
     private static bool HasEnded(TaskDto task) =>
         task.Status.State is "complete" or "shutdown" or "failed" or "rejected" or "remove" or "orphaned";

@@ -1,5 +1,7 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Commands.Services;
+using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Convergence;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Cli.Specs;
@@ -15,7 +17,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildStatus() => new(
         "rollout status", "Wait until all pods of a workload are up to date and ready.",
-        (run, ct) => EachAsync(run, workload => StatusAsync(run, workload, ct), ct))
+        (run, ct) => EachAsync(run, workload => StatusAsync(run, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout status deployment/web", "swarmnet rollout status --timeout 5m statefulset db"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -24,7 +26,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildUndo() => new(
         "rollout undo", "Restore an earlier pod template of a workload. Replicas, ports and domains stay as they are.",
-        (run, ct) => EachAsync(run, workload => UndoAsync(run, workload, ct), ct))
+        (run, ct) => EachAsync(run, workload => UndoAsync(run, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout undo deployment/web", "swarmnet rollout undo --to-revision 3 deployment web"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -33,31 +35,39 @@ internal static class RolloutCommands
 
     public static CliCommand BuildRestart() => new(
         "rollout restart", "Replace all pods of a workload through a rolling update.",
-        (run, ct) => EachAsync(run, workload => RestartAsync(run, workload, ct), ct))
+        (run, ct) => EachAsync(run, workload => RestartAsync(run, workload, ct), acceptsKind: true, ct))
     {
-        Examples = ["swarmnet rollout restart deployment/web"],
-        Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
+        Examples = ["swarmnet rollout restart deployment/web", "swarmnet rollout restart -n shop deployment"],
+        Usage = "KIND [NAME...] | KIND/NAME...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
     };
 
     public static CliCommand BuildHistory() => new(
         "rollout history", "List the stored revisions of a workload and the changes in each.",
-        (run, ct) => EachAsync(run, workload => HistoryAsync(run, workload, ct), ct))
+        (run, ct) => EachAsync(run, workload => HistoryAsync(run, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout history deployment/web"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
     };
 
     /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>
-    private static async Task<int> EachAsync(Invocation run, Func<KubeWorkload, Task<int>> act, CancellationToken ct)
+    /// <param name="acceptsKind">a kind without a name stands for all its workloads</param>
+    private static async Task<int> EachAsync(
+        Invocation run, Func<KubeWorkload, Task<int>> act, bool acceptsKind, CancellationToken ct)
     {
         var names = KubeName.Parse(run.Arguments);
-        if (names.Count == 0)
+        if (names.Count == 0 && !acceptsKind)
             throw CliException.Usage("a name must follow the kind", null, $"Write it like {run.Arguments[0]}/web.");
-        if (names.FirstOrDefault(name => name.Kind.Name is not ("Deployment" or "StatefulSet" or "DaemonSet"))
-            is { } other)
-            throw CliException.Usage($"{other} has no rollouts: use a deployment, statefulset or daemonset");
+        var kinds = (names.Count > 0 ? names.Select(name => name.Kind)
+            : run.Arguments[0].Split(',').Select(KubeKind.Parse)).ToList();
+        if (kinds.Find(kind => kind.Name is not ("Deployment" or "StatefulSet" or "DaemonSet")) is { } other)
+            throw CliException.Usage($"{other.Plural} have no rollouts: use a deployment, statefulset or daemonset");
         var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
-        foreach (var workload in names.Select(name => KubeWorkload.Find(services, name)).Distinct().ToList())
+        var workloads = (names.Count > 0 ? names.Select(name => KubeWorkload.Find(services, name)).Distinct()
+            : services.Select(service => new KubeWorkload(service)).Where(one => kinds.Contains(one.Name.Kind))
+                .OrderBy(one => one.Name.Name, StringComparer.Ordinal)).ToList();
+        if (workloads.Count == 0)
+            run.Error.WriteLine("No resources found");
+        foreach (var workload in workloads)
             if (await act(workload) is not ExitCode.Ok and var exitCode)
                 return exitCode;
         return ExitCode.Ok;
@@ -89,17 +99,33 @@ internal static class RolloutCommands
                 $"See: swarmnet rollout history {workload.Name}")
             : await PreviousAsync(run, service, ct)
                 ?? throw new CliException(ExitCode.Failed, $"{workload.Name} has no earlier pod template");
-        var spec = WithPodsOf(earlier, service.Spec);
         var isSame = HaveSamePods(earlier, service.Spec);
         if (!isSame)
+        {
+            var spec = FileIds.Fill(
+                WithPodsOf(earlier, service.Spec),
+                await CurrentIdsAsync(run, TaskFileClient.Secret, [.. earlier.SecretNames()], ct),
+                await CurrentIdsAsync(run, TaskFileClient.Config, [.. earlier.ConfigNames()], ct));
             await ServiceUpdateCalls.UpdateAsync(run, service with { Spec = spec }, rollback: false, auth: null, ct);
+        }
         run.Out.WriteLine(isSame
             ? $"{workload.Name} skipped rollback (current template already matches that revision)"
             : $"{workload.Name} rolled back");
         return ExitCode.Ok;
     }
 
-    /// <summary>Looks past revisions that changed only the replicas, ports or domains.</summary>
+    /// <summary>The ids in a revision may be those of versions that have since been rotated.</summary>
+    private static async Task<Dictionary<string, string>> CurrentIdsAsync(
+        Invocation run, ArgumentKind kind, List<string> names, CancellationToken ct)
+    {
+        var files = names.Count == 0 ? [] : await run.Api.ListFilesAsync(kind, null, ct);
+        return names.ToDictionary(name => name, name => files.FirstOrDefault(file => file.Spec.Name == name)?.Id
+            ?? throw new CliException(
+                ExitCode.NotFound, $"that revision uses {kind.Word} {name}, which no longer exists", null,
+                $"Create it again, or choose another revision with {ToRevision}."), StringComparer.Ordinal);
+    }
+
+    /// <summary>Looks past revisions that changed only the replicas, ports, domains or versions of files.</summary>
     private static async Task<ServiceSpecDto?> PreviousAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
         if (service.PreviousSpec is { } previous && !HaveSamePods(previous, service.Spec))
@@ -112,7 +138,11 @@ internal static class RolloutCommands
     }
 
     private static bool HaveSamePods(ServiceSpecDto earlier, ServiceSpecDto current) =>
-        SpecMerge.AreSame(WithPodsOf(earlier, current), WithPodsOf(current, current));
+        SpecMerge.AreSame(WithoutIds(WithPodsOf(earlier, current)), WithoutIds(WithPodsOf(current, current)));
+
+    private static ServiceSpecDto WithoutIds(ServiceSpecDto spec) => FileIds.Fill(
+        spec, spec.SecretNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal),
+        spec.ConfigNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal));
 
     private static ServiceSpecDto WithPodsOf(ServiceSpecDto earlier, ServiceSpecDto current) => current with
     {

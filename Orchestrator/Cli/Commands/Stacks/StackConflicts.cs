@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Compose;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Stacks;
 
@@ -14,6 +15,8 @@ internal static class StackConflicts
         .. Missing("config", plan, plan.Configs, state.Configs),
         .. OfOthers("secret", plan, plan.Secrets, steps.Secrets),
         .. OfOthers("config", plan, plan.Configs, steps.Configs),
+        .. OtherCase("secret", plan.Secrets, state.Secrets),
+        .. OtherCase("config", plan.Configs, state.Configs),
         .. Services(plan, state),
         .. Names(plan, steps),
     ];
@@ -43,6 +46,29 @@ internal static class StackConflicts
     public static CliException StillNeeded(IEnumerable<string> reasons) => new(
         ExitCode.Conflict, "objects that would be removed are still needed, so nothing was sent",
         string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
+
+    /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
+    public static IEnumerable<ServiceSpecDto> Rebound(StackSteps steps)
+    {
+        return steps.Services.Where(step => step.Before is { } before && Storage(before.Spec)
+                .Select(mount => mount with { IsNamed = !mount.IsNamed }).Intersect(Storage(step.Wanted)).Any())
+            .Select(step => step.Wanted);
+
+        static IEnumerable<(string? Container, string? Target, bool IsNamed)> Storage(ServiceSpecDto spec) =>
+            from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(one => (one.Name, one.ContainerSpec))
+                .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
+            from mount in container.ContainerSpec?.Mounts ?? []
+            let driver = mount.VolumeOptions?.DriverConfig
+            where mount.Type is "bind" or "volume" && driver?.Name != PodNames.ScratchDriver
+            select (container.Name, mount.Target,
+                mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs");
+    }
+
+    public static CliException OtherData(IReadOnlyList<ServiceSpecDto> services) => new(
+        ExitCode.Conflict, $"{Describe(services)} would start on other data, so nothing was sent",
+        "a mount that is in use would get another volume, as when a PersistentVolume is added or removed",
+        "If you intend that, first delete the workload, which keeps its data: swarmnet service rm "
+        + string.Join(' ', services.Select(spec => spec.Name)));
 
     public static ComposeProblem Error(PlannedService service, string text) =>
         Error(service.Place, $"{StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}"}: {text}");
@@ -117,6 +143,16 @@ internal static class StackConflicts
             && StackNames.Of(before.Spec.Labels) != plan.Name
         select Error(pair.file.Place, $"{kind} {pair.file.Name} already exists with different content and does not "
             + $"belong to this stack: {OtherName(plan)}");
+
+    /// <summary>The managers ignore the case of names, and cannot rename.</summary>
+    private static IEnumerable<ComposeProblem> OtherCase(
+        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
+        .Where(file => file.Request is not null)
+        .Join(there, file => file.Name, one => one.Spec.Name, (file, one) => (file, other: one.Spec.Name),
+            StringComparer.OrdinalIgnoreCase)
+        .Where(pair => pair.other != pair.file.Name)
+        .Select(pair => Error(pair.file.Place, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
+            + "in case: keep that spelling, or remove the existing one first"));
 
     private static string OtherName(StackPlan plan) => plan.IsFromManifests
         ? "remove it, or choose another name"

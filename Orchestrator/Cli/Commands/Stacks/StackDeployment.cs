@@ -16,6 +16,13 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
 
     public async Task SendAsync(CancellationToken ct)
     {
+        // An older node makes the managers refuse new names, which no preview shows: nothing else has changed by then.
+        var newNames = steps.Names.Where(step => step.Before is null).ToList();
+        if (newNames.Count > 0)
+        {
+            await CreateNetworksAsync(ct);
+            await SendNamesAsync(newNames, ct);
+        }
         foreach (var service in steps.Removed)
         {
             log.WriteLine($"Removing service {service.Spec.Name}");
@@ -26,25 +33,36 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
             log.WriteLine($"Removing service name {name.Spec.Name}");
             await GuardAsync(name.Spec.Name!, () => run.Api.RemoveServiceNameAsync(name.Id, ct));
         }
+        if (newNames.Count == 0)
+            await CreateNetworksAsync(ct);
+        _secrets = await SendFilesAsync(TaskFileClient.Secret, steps.Secrets, ct);
+        _configs = await SendFilesAsync(TaskFileClient.Config, steps.Configs, ct);
+        await BindFolders.CreateAsync(run, steps.NewFolders, ct);
+        // Tasks resolve these names as soon as they start.
+        await SendNamesAsync(steps.Names.Where(step => step is { Before: not null, IsChange: true }), ct);
+        await SendServicesAsync(ct);
+        await RemoveFilesAsync(TaskFileClient.Secret, steps.RemovedSecrets, ct);
+        await RemoveFilesAsync(TaskFileClient.Config, steps.RemovedConfigs, ct);
+    }
+
+    private async Task CreateNetworksAsync(CancellationToken ct)
+    {
         foreach (var network in steps.Networks)
         {
             log.WriteLine($"Creating network {network.Name}");
             await GuardAsync(network.Name!, () => CreateAsync(network, ct));
         }
-        _secrets = await SendFilesAsync(TaskFileClient.Secret, steps.Secrets, ct);
-        _configs = await SendFilesAsync(TaskFileClient.Config, steps.Configs, ct);
-        await BindFolders.CreateAsync(run, steps.NewFolders, ct);
-        // Tasks resolve these names as soon as they start.
-        foreach (var (wanted, before) in steps.Names.Where(step => step.IsChange))
+    }
+
+    private async Task SendNamesAsync(IEnumerable<ServiceNameStep> names, CancellationToken ct)
+    {
+        foreach (var (wanted, before) in names)
         {
             log.WriteLine($"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}");
             await GuardAsync(wanted.Name!, () => before is null
                 ? run.Api.CreateServiceNameAsync(wanted, ct)
                 : run.Api.UpdateServiceNameAsync(before, wanted, ct));
         }
-        await SendServicesAsync(ct);
-        await RemoveFilesAsync(TaskFileClient.Secret, steps.RemovedSecrets, ct);
-        await RemoveFilesAsync(TaskFileClient.Config, steps.RemovedConfigs, ct);
     }
 
     private async Task RemoveFilesAsync(ArgumentKind kind, ImmutableArray<TaskFileDto> files, CancellationToken ct)

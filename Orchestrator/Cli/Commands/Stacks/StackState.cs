@@ -53,10 +53,11 @@ internal sealed record StackState
     public static async Task<StackState> ReadAllAsync(Invocation run, CancellationToken ct) => new()
     {
         Names = await RequireNamesAsync(run, ct),
+        // Before the services: a concurrent "apply" stores its objects last, so those that are read have their service.
+        Configs = await run.Api.ListFilesAsync(TaskFileClient.Config, null, ct),
         Services = await run.Api.ListServicesAsync(null, withStatus: false, ct),
         Networks = await run.Api.ListNetworksAsync(null, ct),
         Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
-        Configs = await run.Api.ListFilesAsync(TaskFileClient.Config, null, ct),
     };
 
     /// <param name="other">in the namespace in which the services are checked</param>

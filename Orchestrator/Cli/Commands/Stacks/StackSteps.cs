@@ -59,7 +59,7 @@ internal sealed record StackSteps
             Services =
             [
                 .. plan.Services.Select(service =>
-                    Step(service.Spec, there.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
+                    Step(service, there.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
             ],
             Names =
             [
@@ -86,7 +86,9 @@ internal sealed record StackSteps
             RemovedConfigs = Dropped(plan.Configs, state.Configs),
         };
 
-        bool IsOfStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name;
+        // A Compose stack may have had this name before "apply" existed.
+        bool IsOfStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
+            && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
         ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) =>
         [
@@ -131,11 +133,14 @@ internal sealed record StackSteps
 
     /// <summary>How often tasks were replaced by hand is nothing that the files could say.</summary>
     /// <param name="keepsScale">a spec without a number of replicas keeps the present one</param>
-    private static ServiceStep Step(ServiceSpecDto wanted, ServiceDto? before, bool keepsScale) => new(
-        wanted with
+    private static ServiceStep Step(PlannedService planned, ServiceDto? before, bool keepsScale)
+    {
+        var wanted = planned.Spec;
+        var present = Math.Max(before?.Spec.Mode?.Replicated?.Replicas ?? 1, planned.MinReplicas ?? 0);
+        var spec = wanted with
         {
             Mode = keepsScale && wanted.Mode is { Replicated.Replicas: null }
-                ? new() { Replicated = new() { Replicas = before?.Spec.Mode?.Replicated?.Replicas ?? 1 } }
+                ? new() { Replicated = new() { Replicas = present } }
                 : wanted.Mode,
             TaskTemplate = wanted.TaskTemplate! with
             {
@@ -143,8 +148,9 @@ internal sealed record StackSteps
                 // An update without a pod would keep the stored one.
                 Pod = wanted.TaskTemplate.Pod ?? (before?.Spec.TaskTemplate?.Pod is null ? null : new PodDto()),
             },
-        },
-        before);
+        };
+        return new(spec, before);
+    }
 }
 
 internal enum FileStepKind

@@ -53,10 +53,22 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
             Tasks = Changed(quota?.Tasks, stored.Tasks),
             Ports = Changed(quota?.Ports, stored.Ports),
         };
+        if (StackConflicts.Rebound(steps).ToList() is [_, ..] rebound)
+            throw In(name).Hints.Apply(StackConflicts.OtherData(rebound));
+        var replicas = Replicas(steps.SpecsAfter(state));
+        if ((change.Tasks ?? stored.Tasks) is >= 0 and var limit && replicas > limit
+            && replicas > Replicas(state.Services.Select(service => service.Spec)))
+            throw new CliException(
+                ExitCode.Conflict, $"the quota of namespace {name} would be exceeded, so nothing was sent",
+                $"{Invariantly.Text((ulong)replicas)} replicas are requested, and {Invariantly.Text((ulong)limit)} "
+                + "tasks are allowed");
         steps = await StackPreview.CheckAsync(In(Exists(name) ? name : Default), plan, state, steps, ct);
         return new NamespaceStep(name, !Exists(name), change == new QuotaDto() ? null : change, steps);
 
         static long? Changed(long? wanted, long? limit) => wanted == (limit ?? -1) ? null : wanted;
+
+        static decimal Replicas(IEnumerable<ServiceSpecDto> specs) =>
+            specs.Sum(spec => (decimal)(spec.Mode?.Replicated?.Replicas ?? 0));
     }
 
     /// <summary>Creates the namespaces and sets their quotas, and then deploys into each.</summary>

@@ -23,6 +23,7 @@ internal static class ExecCommand
         MinArguments = 2,
         MaxArguments = CliCommand.Unlimited,
         StopsAtFirstArgument = true,
+        HasTargetBeforeCommand = true,
         ForwardsSignals = true,
         Completes = ServiceClient.Kind,
         Flags =
@@ -62,10 +63,10 @@ internal static class ExecCommand
 
     private static ExecRequestDto RequestOf(Invocation run)
     {
-        string[] command = [.. run.Arguments.Skip(run.Arguments[1] == "--" ? 2 : 1)];
-        if (command is [] or [['-', ..], ..])
+        string[] command = [.. run.Arguments.Skip(1)];
+        if (command is [['-', ..], ..])
             throw CliException.Usage(
-                "a command must follow the task, and flags must precede it", null, "Example: swarmnet exec -it web sh");
+                "a command must follow the task, and flags must precede --", null, "Example: swarmnet exec -it web sh");
         var (columns, rows) = LocalTerminal.Size();
         var request = new ExecRequestDto
         {
