@@ -145,7 +145,8 @@ internal sealed class BackupApiTests
         Expect(404, await _deployer.PostAsync($"{Data}/runs", ""));
         await _host.ApplyAsync(
             Change.Create(new Volume { Id = "1", Name = "data", EngineName = "data", NodeId = FakeNode.Id, IsCreated = true }));
-        Assert.That(await StartAsync(), Is.EqualTo(await StartAsync()));
+        var started = await StartAsync();
+        Assert.That(await StartAsync(), Is.EqualTo(started));
         var first = _host.State.All(StoredKinds.BackupRuns).Values.Single();
         await _host.ApplyAsync(Change.Update(first with { Phase = BackupPhase.Saving }));
         Assert.That(await StartAsync(), Is.Not.EqualTo(first.Id));

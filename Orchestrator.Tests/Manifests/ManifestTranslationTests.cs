@@ -208,12 +208,12 @@ public sealed class ManifestTranslationTests
         Is.EqualTo(["web"]));
 
     [Test]
-    public void A_suspended_CronJob_keeps_its_service_without_tasks()
+    public void A_suspended_CronJob_keeps_its_service()
     {
-        var result = Translated.Of(Encoding.UTF8.GetString(ManifestSchemaTests.Sample).Replace("suspend: false", "suspend: true"));
+        var result = Translated.Of(Encoding.UTF8.GetString(ManifestSchemaTests.Sample)
+            .Replace("suspend: false\n  jobTemplate", "suspend: true\n  jobTemplate"));
 
-        Assert.That(result.Stack.Services.Select(one => one.Key), Does.Not.Contain("import"));
-        Assert.That(result.Service("report").Mode!.ReplicatedJob!.TotalCompletions, Is.Zero);
+        Assert.That(result.Label("report", "swarmnet.schedule.suspended"), Is.EqualTo("true"));
         Assert.That(result.CheckWithApi, Throws.Nothing);
     }
 
@@ -232,6 +232,14 @@ public sealed class ManifestTranslationTests
     public void A_field_that_does_not_apply_is_reported() => Assert.That(
         Translated.Of(Deployment(pod: "initContainers: [{name: a, image: a, livenessProbe: {tcpSocket: {port: 1}}}]")).Warnings,
         Is.EqualTo(["Deployment web: spec.template.spec.initContainers[0].livenessProbe: has no effect here"]));
+
+    [Test]
+    public void A_block_of_text_may_start_with_a_line_of_spaces()
+    {
+        var result = Translated.Of("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  k: |\n    \n    text\n");
+
+        Assert.That(result.Stack.Configs.Single().Request!.Data!.Value.ToArray(), Is.EqualTo("\ntext\n"u8.ToArray()));
+    }
 
     [Test]
     public void Json_lists_are_read()

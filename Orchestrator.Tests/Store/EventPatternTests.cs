@@ -22,8 +22,8 @@ public sealed class EventPatternTests
         Assert.That(EventPattern.ProblemOf(pattern), Is.Null);
     }
 
-    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of node, network, secret, config, service, volume, task, certificate. "
-        + "Did you mean task?")]
+    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of node, network, secret, config, service, volume, task, certificate, "
+        + "service-name, volume-move, backup-policy, backup. Did you mean task?")]
     [TestCase("service.failed", "'service.failed': unknown action 'failed': expected one of create, update, remove")]
     [TestCase("task.faild", "'task.faild': unknown action 'faild': expected one of running, complete, shutdown, failed, rejected, "
         + "orphaned. Did you mean failed?")]

@@ -133,7 +133,8 @@ internal static class JobRuns
         var isBlocked = overlap == JobOverlap.Forbid
             ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
             : job.Runs.Count(run => run.IsOpen) >= Most;
-        if (isBlocked || (plan.Now - due > OnTime && !ServiceOptions.RunMissed.Of(service.Spec)))
+        if (isBlocked || ServiceOptions.ScheduleSuspended.Of(service.Spec)
+            || (plan.Now - due > OnTime && !ServiceOptions.RunMissed.Of(service.Spec)))
             return job;
         if (overlap != JobOverlap.Allow)
             job = Stopped(job, plan.Now);

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Orchestrator.Model;
-using Orchestrator.Primitives;
 using Orchestrator.Primitives.Tunnels;
 using Orchestrator.Runtime.Processes;
 

@@ -1,5 +1,4 @@
 using Orchestrator.Model;
-using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
 

@@ -15,13 +15,15 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private IReadOnlyList<ObservedService> _last = [];
 
     /// <param name="services">names of those that are waited for</param>
+    /// <param name="unchanged">those that were not updated, so that a completed rollback is an earlier one</param>
     /// <param name="timeout">null = as long as it takes</param>
     /// <exception cref="CliException">paused, rolled back, failed for good, or not converged in time</exception>
     public async Task<int> WatchAsync(
-        IEnumerable<string> services, ProgressPrinter? printer, TimeSpan? timeout, CancellationToken ct)
+        IEnumerable<string> services, IReadOnlySet<string> unchanged, ProgressPrinter? printer, TimeSpan? timeout,
+        CancellationToken ct)
     {
         var trackers = services.ToImmutableSortedDictionary(
-            name => name, _ => new ConvergenceTracker(isRollback: false), StringComparer.Ordinal);
+            name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
         using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, run.Context.Clock, ct);
         try
         {

@@ -1,10 +1,11 @@
+using System.Text.RegularExpressions;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
 namespace Orchestrator.Compose.Reading;
 
 /// <summary>Makes values of a text, with anchors and merge keys in their places.</summary>
-internal sealed class YamlReader
+internal sealed partial class YamlReader
 {
     /// <summary>Bytes that a file may stand for: a few anchors of anchors would fill any memory.</summary>
     public const long Heaviest = 8_000_000;
@@ -45,6 +46,12 @@ internal sealed class YamlReader
         {
             return read(reader);
         }
+        catch (YamlException e) when (e.Message.Contains("extra spaces in first line", StringComparison.Ordinal)
+            && LeadingBlankLine().Replace(reader._text, "") is var text && text != reader._text)
+        {
+            // The scanner refuses this valid form, which Helm's nindent produces.
+            return Parse(new(text, reader._file, reader._problems) { _allowsRepeats = reader._allowsRepeats }, read);
+        }
         catch (YamlException e)
         {
             throw reader.Unseen(e) ?? reader.NoYaml(e.Start, e.Message);
@@ -55,6 +62,10 @@ internal sealed class YamlReader
             throw reader.NoYaml(reader._last, "unexpected character");
         }
     }
+
+    /// <summary>The spaces of the blank lines at the start of a block scalar.</summary>
+    [GeneratedRegex(@"(?<=\n)(?<=[:-] +[|>][+-]? *\r?\n(?: *\r?\n){0,8}) +(?=\r?\n)")]
+    private static partial Regex LeadingBlankLine();
 
     private YamlValue ReadDocument()
     {

@@ -65,11 +65,6 @@ internal static class NamespaceTranslation
                 source.Root.Skip("is not deployed, because its owner creates it");
                 continue;
             }
-            if (source.Kind == "Job" && source.Spec["suspend"].IsOn)
-            {
-                source.Root.Skip("the job is suspended, so it is not created");
-                continue;
-            }
             var name = ObjectNames.OfService(set.Prefixed(source.Name));
             // An object that was applied earlier must keep its service, so there the name cannot yield.
             if (owners.ContainsKey(name) && !set.IsIncremental)

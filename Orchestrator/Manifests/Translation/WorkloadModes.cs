@@ -111,10 +111,8 @@ internal static class WorkloadModes
             new RestartPolicyDto { Condition = isPod && restart.Text == "Never" ? "none" : "on-failure" };
         var parallelism = spec["parallelism"].Number ?? 1;
         var completions = spec["completions"].Number ?? parallelism;
-        if (workload.Source.Spec["suspend"].IsOn)
-            completions = 0;
         if (parallelism == 0)
-            spec["parallelism"].Error("must be at least 1: use suspend to keep the job from running");
+            spec["parallelism"].Error("must be at least 1");
         workload.Replicas = Math.Min(parallelism, completions);
         workload.Service.Mode = new ServiceModeDto
         {
@@ -132,6 +130,7 @@ internal static class WorkloadModes
         options.Set(ServiceOptions.Schedule, cron["schedule"].Text, cron["schedule"]);
         options.Set(ServiceOptions.ScheduleTimeZone, cron["timeZone"].Text, cron["timeZone"]);
         options.Set(ServiceOptions.ScheduleOverlap, cron["concurrencyPolicy"].Text?.ToLowerInvariant(), cron);
+        options.Switch(ServiceOptions.ScheduleSuspended, cron["suspend"]);
         options.Set(ServiceOptions.RunMissed, cron["startingDeadlineSeconds"].Exists ? "skip" : null, cron);
     }
 }

@@ -279,6 +279,16 @@ public static class ServiceOptions
         JobsOnly = true,
     });
 
+    public static readonly ServiceOption<bool> ScheduleSuspended = Add<bool>(new(
+        "swarmnet.schedule.suspended", Switch, "false")
+    {
+        Flag = "--schedule-suspended",
+        Help = "Skip scheduled runs; a run that has started continues",
+        JobsOnly = true,
+        ActiveWhen = isOn => isOn,
+        RequiredFormat = 14,
+    });
+
     public static readonly ServiceOption<int?> BackoffLimit = Add<int?>(new(
         "swarmnet.backoff-limit", Optional(Count()))
     {

@@ -29,8 +29,8 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         var orReset = $"; or start with an empty volume: swarmnet volume reset {volume.Arguments}";
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
         if (MissingOn(id) is { } other)
-            return new($"{volume}, but {other}: copy the data to one node, then run swarmnet volume reset --node NODE "
-                + other.Arguments + orReset, WakeEvents.All);
+            return new($"{volume}, but {other}: bring them to one node with swarmnet volume move {other.Arguments} "
+                + "NODE", WakeEvents.All);
         var candidate = table.Find(id.Value);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "

@@ -184,9 +184,8 @@ public sealed class ApplyTests
     {
         await cluster.ApplyAsync(Secret("db", "a: x") + Object(
             "Job", "migrate", $"spec: {{ template: {{ spec: {{ restartPolicy: Never, containers: [{{ name: a, image: registry.test/a:1, {UsesSecret} }}] }} }} }}", "batch/v1"));
-        var job = cluster.Service("migrate").Job;
         await cluster.ApplyAsync(Secret("db", keys));
-        Assert.That(cluster.Service("migrate").Job, Is.Not.Null.And.EqualTo(job));
+        Assert.That(cluster.Service("migrate").Job!.Runs.Select(run => (run.Number, run.IsOpen)), Is.EqualTo([(1UL, true)]));
     }
 
     [Test]

@@ -51,7 +51,7 @@ public sealed class GetAndRolloutTests
             @"^NAMESPACE\|NAME\|TYPE.*\ndefault\|service/web\|NodePort\|10\.[\d.]+\|<nodes>\|80:30080/TCP\|AGE\n\nNAMESPACE.*\n"
             + @"blue\|deployment.apps/shop_cart\|0/2.*\ndefault\|deployment.apps/web\|0/2.*\n$"));
         Assert.That(await cluster.OkAsync("get -n blue deployments.apps cart -o name"), Is.EqualTo("deployment.apps/shop_cart\n"));
-        Assert.That(await TableAsync("get cj --no-headers"), Is.EqualTo("nightly|@daily|<none>|0|<none>|AGE\n"));
+        Assert.That(await TableAsync("get cj --no-headers"), Is.EqualTo("nightly|@daily|<none>|False|0|<none>|AGE\n"));
     }
 
     [Test]

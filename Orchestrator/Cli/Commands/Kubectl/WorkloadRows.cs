@@ -99,6 +99,7 @@ internal static class WorkloadRows
             Cells =
             [
                 ("SCHEDULE", List([schedule])), ("TIMEZONE", List([zone])),
+                ("SUSPEND", ServiceOptions.ScheduleSuspended.Read(service.Spec.Labels) ? "True" : "False"),
                 ("ACTIVE", Count(runs.Count(one => one.EndedAt is null))),
                 ("LAST SCHEDULE", runs is [.., var last] ? Age(now - last.StartedAt) : None),
             ],

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Volumes;
-using Orchestrator.Cli.Specs;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives;

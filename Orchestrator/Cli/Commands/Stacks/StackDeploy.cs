@@ -96,6 +96,7 @@ internal static class StackDeploy
             ? ExitCode.Ok
             : await new StackWatcher(run, stack, StackNames.Filter(stack)).WatchAsync(
                 steps.Services.Select(step => step.Name),
+                steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
                 run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
         if (exitCode == ExitCode.Ok)
             await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);

@@ -11,6 +11,8 @@ namespace Orchestrator.Cli.Commands.Stacks;
 /// <param name="log">gets a line for each request</param>
 internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWriter log)
 {
+    private const int MaxUpdateAttempts = 5;
+
     private IReadOnlyDictionary<string, string> _secrets = ImmutableDictionary<string, string>.Empty;
     private IReadOnlyDictionary<string, string> _configs = ImmutableDictionary<string, string>.Empty;
 
@@ -183,8 +185,28 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
             service = await FollowedAsync(service, ct);
         if (service is null)
             return;
-        await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, step.RegistryAuth, ct);
+        await UpdateAsync(step, service, ct);
         log.WriteLine($"Updating service {step.Name} (id: {service.Id})");
+    }
+
+    /// <summary>The managers change a service too, as when a job's run ends. Only a changed spec is a conflict.
+    /// </summary>
+    private async Task UpdateAsync(ServiceStep step, ServiceDto service, CancellationToken ct)
+    {
+        for (var attempt = 1; ; attempt++)
+            try
+            {
+                await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, step.RegistryAuth, ct);
+                return;
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
+            {
+                var current = await NameSearch.ServiceAsync(run, service.Id, ct);
+                var difference = await run.Api.CompareServiceAsync(current with { Spec = step.Before!.Spec }, ct);
+                if (difference.Changes.Count > 0)
+                    throw;
+                service = current with { Spec = service.Spec };
+            }
     }
 
     private bool HasReplacedFiles(ServiceSpecDto spec)
