@@ -30,8 +30,8 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
         GuardAsync(image.Registry, async limited =>
         {
             var talk = new RegistryTalk(_http.Value, insecure, image.Registry, credentials);
-            var answer = await talk.GetAsync($"{image.Path}/manifests/{image.Reference}", Manifest.Types, limited);
-            var manifest = Manifest.Read(answer.Body, answer.Type);
+            var answer = await talk.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.Types, limited);
+            var manifest = ImageManifest.Read(answer.Body, answer.Type);
             var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(answer.Body, "sha256");
             if (DigestOf(answer.Body, digest[..digest.IndexOf(':')]) != digest)
                 throw new RegistryException(
@@ -40,7 +40,7 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
             if (manifest.Config.Length > 0)
             {
                 var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
-                platforms = Manifest.ReadConfig(config.Body);
+                platforms = ImageManifest.ReadConfig(config.Body);
             }
             return new RegistryImage(manifest.MediaType, digest, answer.Body.Length) { Platforms = platforms };
         }, ct);

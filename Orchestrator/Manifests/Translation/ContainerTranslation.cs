@@ -55,7 +55,7 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         if (spec.Image!.Any(char.IsWhiteSpace))
             container["image"].Error("an image reference cannot contain spaces");
         var references = new FileReferences();
-        new ContainerVariables(workload, container, set, files).Apply(spec, references, options);
+        new ContainerEnvironment(workload, container, set, files).Apply(spec, references, options);
         spec.Mounts = volumes.Mount(container, references);
         spec.Secrets = references.Secrets.Count > 0 ? references.Secrets : null;
         spec.Configs = references.Configs.Count > 0 ? references.Configs : null;

@@ -6,7 +6,7 @@ using Orchestrator.Manifests.Schema;
 namespace Orchestrator.Manifests.Translation;
 
 /// <param name="Target">null if the selected workloads have no port of the target's name</param>
-internal sealed record MappedPort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
+internal sealed record ServicePort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
 
 /// <summary>A Service: the workloads that it selects, its ports, and its service name.</summary>
 internal sealed class ServiceTranslation
@@ -58,7 +58,7 @@ internal sealed class ServiceTranslation
 
     public Workload[] Backends { get; }
 
-    public MappedPort[] Ports { get; }
+    public ServicePort[] Ports { get; }
 
     public PlannedServiceName Name { get; }
 
@@ -81,10 +81,10 @@ internal sealed class ServiceTranslation
         static bool HasPorts(Field container) => container["ports"].Items.Length > 0;
     }
 
-    private MappedPort Map(Field port)
+    private ServicePort Map(Field port)
     {
         var (number, target) = (PortNumbers.Of(port["port"]), port["targetPort"]);
-        var mapped = new MappedPort(port, port["name"].Text, PortNumbers.Protocol(port), number, number);
+        var mapped = new ServicePort(port, port["name"].Text, PortNumbers.Protocol(port), number, number);
         if (target.Text is null or "0")
             return mapped;
         if (target.Number is not null)

@@ -269,6 +269,29 @@ public sealed class StackDeployTests
     }
 
     [Test]
+    public async Task An_earlier_rollback_of_an_unchanged_service_is_no_failure()
+    {
+        Deployed(status: ""","UpdateStatus":{"State":"rollback_completed"}""").On("POST /secrets/secret1/update", "")
+            .On("POST /swarmnet/v1/services/web1/changes", Same).On("POST /swarmnet/v1/services/db1/changes", Same)
+            .On("GET /nodes", "[]").On("GET /tasks", $"[{Task("web1")},{Task("db1")}]");
+        var outcome = await folder.RunAsync("deploy --resolve-image never shop");
+        Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
+    }
+
+    [TestCase(Same, 0)]
+    [TestCase(Other, 4)]
+    public async Task An_update_is_retried_unless_the_spec_has_changed_meanwhile(string meanwhile, int exitCode)
+    {
+        const string late = """{"message":"update out of sequence","code":"version_conflict"}""";
+        Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/db1/changes", Same)
+            .On("POST /swarmnet/v1/services/web1/changes", Other).On("POST /swarmnet/v1/services/web1/changes", meanwhile)
+            .On("POST /services/web1/update", late, 500).On("POST /services/web1/update", "{}")
+            .On("GET /services/web1", Service("web", version: 8));
+        var outcome = await folder.RunAsync("deploy -d --resolve-image never shop");
+        Assert.That(outcome.ExitCode, Is.EqualTo(exitCode), outcome.Error);
+    }
+
+    [Test]
     public async Task A_paused_update_ends_the_waiting()
     {
         Deployed(status: ""","UpdateStatus":{"State":"paused","Message":"task failed"}""").On("POST /secrets/secret1/update", "")

@@ -5,7 +5,7 @@ namespace Orchestrator.Registries;
 /// <summary>What matters of a manifest, or of a list of them: which platforms it is for. Pure.</summary>
 /// <param name="Platforms">those that it names itself</param>
 /// <param name="Config">digest of the blob that names the platform of a single image; empty for a list</param>
-internal sealed record Manifest(string MediaType, ImmutableArray<ImagePlatform> Platforms, string Config)
+internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatform> Platforms, string Config)
 {
     /// <summary>Docker's and OCI's, for one platform and for several.</summary>
     public static readonly ImmutableArray<string> Types =
@@ -18,16 +18,16 @@ internal sealed record Manifest(string MediaType, ImmutableArray<ImagePlatform> 
 
     /// <param name="contentType">as the registry calls it; it wins over what the manifest says of itself</param>
     /// <exception cref="JsonException">it is none</exception>
-    public static Manifest Read(ReadOnlyMemory<byte> json, string? contentType)
+    public static ImageManifest Read(ReadOnlyMemory<byte> json, string? contentType)
     {
         using var document = JsonDocument.Parse(json);
         var root = Object(document.RootElement);
         var type = Types.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
-            return new Manifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsMeant).Distinct()], "");
+            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsMeant).Distinct()], "");
         var config = root.TryGetProperty("config", out var blob) ? Text(Object(blob), "digest") : "";
         return ImageName.IsDigest(config)
-            ? new Manifest(type, [], config)
+            ? new ImageManifest(type, [], config)
             : throw new JsonException("expected a version 2 manifest or a manifest list");
     }
 

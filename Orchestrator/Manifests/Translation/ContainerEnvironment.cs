@@ -7,7 +7,7 @@ using Orchestrator.Model.Words;
 namespace Orchestrator.Manifests.Translation;
 
 /// <summary>The environment of one container. A later definition of a name replaces an earlier one.</summary>
-internal sealed class ContainerVariables(Workload workload, Field container, ObjectSet set, KeyFiles files)
+internal sealed class ContainerEnvironment(Workload workload, Field container, ObjectSet set, KeyFiles files)
 {
     private const uint FileMode = 0b100_100_100;
 
