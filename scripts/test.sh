@@ -55,9 +55,9 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 }
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
-lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,ClusterKeys}Tests
-lane gateway Integration.{Gateway,Certificate,Canary,NetworkPolicy}LabTests
-lane applications Integration.ApplicationTests ComposeFilesLabTests TaskSocketLabTests OldestEngineTests \
+lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
+lane gateway Integration.GatewayLabTests
+lane applications Integration.{Application,StacksLab,Durability}Tests TaskSocketLabTests OldestEngineTests \
   {Namespace,SecurityContext,PushedImage,PortInference,Kubernetes,VolumeMove}LabTests \
   Chaos.ChaosTests Page.{TeamPage,Terminal}Tests
 lane labs TestCategory=Lab

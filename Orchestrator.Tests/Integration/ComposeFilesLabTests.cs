@@ -36,6 +36,7 @@ internal sealed class ComposeFilesLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task The_stock_client_deploys_each_as_it_does_to_docker()
     {
         var differences = await CompareAsync(client: "");

@@ -79,6 +79,7 @@ internal sealed class DnsLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task An_attached_container_returns_after_a_reboot_and_its_name_has_only_the_new_address()
     {
         await ReachesAsync(1, _task, "far", "box");

@@ -43,6 +43,7 @@ public sealed class ImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task All_tasks_run_what_the_tag_meant_when_it_was_named()
     {
         Push("first");

@@ -35,6 +35,7 @@ internal sealed class SampleTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task The_service_file_is_created_changed_and_removed()
     {
         var script = Path.Combine(Samples, "service-file", "deploy.sh");

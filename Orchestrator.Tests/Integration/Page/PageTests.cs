@@ -122,6 +122,7 @@ internal sealed class PageTests
     /// <summary>As Windows saves it, with a file that is no text and another one that is far down, beside much else.
     /// </summary>
     [Test]
+    [Category("Long")]
     public async Task A_folder_is_dropped_and_deployed_with_the_files_that_its_compose_file_names()
     {
         var folder = Directory.CreateDirectory(Path.Combine(_daemon.Scratch, "shop")).FullName;

@@ -50,9 +50,9 @@ internal sealed class TeamPageTests
             await _daemon.DisposeAsync();
     }
 
-    [TestCase("viewer", "Nodes 1 Networks Secrets Configs Events read-only viewer", false)]
-    [TestCase("deployer", "Nodes 1 Deploy Networks Secrets Configs Events deployer", true)]
-    [TestCase("operator", "Nodes 1 Deploy Networks Secrets Configs Events Audit log operator", true)]
+    [TestCase("viewer", "Nodes 1 Networks Volumes Secrets Configs Events read-only viewer", false)]
+    [TestCase("deployer", "Nodes 1 Deploy Networks Volumes Secrets Configs Events deployer", true)]
+    [TestCase("operator", "Nodes 1 Deploy Networks Volumes Secrets Configs Events Audit log operator", true)]
     public async Task A_role_in_one_namespace_is_offered_only_what_it_may_do(string role, string menu, bool writes)
     {
         var page = await SignInAsync(role, $"{role}:blue");
