@@ -10,7 +10,7 @@ internal sealed class VolumeMoveDowntimeTests
     private const int Files = 10_000;
     private const int FileBytes = 200_000;
 
-    /// <summary>The task changes the files when it is told to stop, so that the final pass has to send them all.</summary>
+    /// <summary>The task changes the files when it receives SIGTERM, so that the final pass has to send them all.</summary>
     private const string Script = """
         trap 'for file in /data/*/0; do cat /data/new >$file; done; exit' TERM
         sleep 9999 & wait

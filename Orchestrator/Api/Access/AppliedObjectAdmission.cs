@@ -7,7 +7,7 @@ using Orchestrator.Store;
 namespace Orchestrator.Api.Access;
 
 /// <summary>
-/// A stored PersistentVolume or ResourceQuota takes effect with the permissions of whoever applies manifests next.
+/// A stored PersistentVolume or ResourceQuota takes effect with the permissions of the next user who runs apply.
 /// Storing one therefore needs the permission for that effect.
 /// </summary>
 internal static class AppliedObjectAdmission
