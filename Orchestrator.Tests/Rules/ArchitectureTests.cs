@@ -9,6 +9,7 @@ public sealed class ArchitectureTests
     [
         "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Certificates", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
         "Networking", "Orchestration", "Primitives", "Registries", "Runtime", "Security", "Serialization", "Store",
+        "Utilization",
     ];
 
     private static readonly Dictionary<string, string[]> MayUse = new()
@@ -18,23 +19,24 @@ public sealed class ArchitectureTests
         ["Registries"] = [],
         ["Model"] = ["Primitives", "Serialization"],
         ["Store"] = ["Model", "Serialization", "Primitives"],
-        ["Scheduling"] = ["Allocation", "Store", "Model", "Registries", "Primitives"],
+        ["Utilization"] = ["Store", "Model", "Serialization", "Primitives"],
+        ["Scheduling"] = ["Utilization", "Allocation", "Store", "Model", "Registries", "Primitives"],
         ["Allocation"] = ["Store", "Model", "Primitives"],
-        ["Orchestration"] = ["Scheduling", "Allocation", "Store", "Model", "Registries", "Serialization", "Primitives"],
+        ["Orchestration"] = ["Utilization", "Scheduling", "Allocation", "Store", "Model", "Registries", "Serialization", "Primitives"],
         ["Runtime"] = ["Model", "Registries", "Primitives"],
         ["Networking"] = ["Model", "Serialization", "Primitives"],
         ["Proxy"] = ["Model", "Serialization", "Primitives"],
         ["Security"] = ["Model", "Primitives"],
         ["Consensus"] = ["Serialization", "Security", "Primitives"],
         ["Managers"] = ["Store", "Model", "Consensus", "Security", "Serialization", "Primitives"],
-        ["Dispatching"] = ["Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
+        ["Dispatching"] = ["Utilization", "Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
         ["Agents"] = ["Runtime", "Networking", "Model", "Security", "Serialization", "Primitives"],
         ["Certificates"] = ["Allocation", "Store", "Model", "Security", "Primitives"],
         ["Hooks"] = ["Api", "Store", "Model", "Security", "Primitives"],
         ["Api"] =
         [
             "Store", "Model", "Registries", "Consensus", "Security", "Orchestration", "Scheduling", "Allocation", "Serialization",
-            "Primitives",
+            "Primitives", "Utilization",
         ],
         ["Configuration"] = ["Api", "Cli", "Consensus", "Model", "Registries", "Primitives"],
         ["Infrastructure"] = ["Configuration", "Api", "Model", "Security", "Primitives"],
@@ -108,6 +110,7 @@ public sealed class ArchitectureTests
     [TestCase("Orchestration")]
     [TestCase("Model")]
     [TestCase("Store")]
+    [TestCase("Utilization")]
     [TestCase("Compose")]
     [TestCase("Manifests")]
     [TestCase("Consensus/Core")]

@@ -19,6 +19,9 @@ public sealed record ManagerContext(
 
     public required INodeStreams Streams { get; init; }
 
+    /// <summary>Null where no usage is collected.</summary>
+    public IUsageSource? Usage { get; init; }
+
     /// <summary>Resolves the hosts of domains for diagnosis.</summary>
     public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
 

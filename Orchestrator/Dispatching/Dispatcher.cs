@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Dispatching;
 
@@ -47,6 +48,8 @@ public sealed class Dispatcher
 
     /// <summary>Cancelled unless <see cref="RunAsync"/> runs.</summary>
     internal CancellationToken Life => _life;
+
+    public UsageSnapshot Usage { get; } = UsageSnapshot.Empty;
 
     /// <summary>Runs until cancelled, or until one of its loops fails; every session is closed then.</summary>
     public async Task RunAsync(CancellationToken ct)

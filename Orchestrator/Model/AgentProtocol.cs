@@ -8,6 +8,8 @@ namespace Orchestrator.Model;
 [Union(2, typeof(AgentStatusReport))]
 [Union(3, typeof(AgentDescription))]
 [Union(4, typeof(NetworkReceipt))]
+[Union(5, typeof(UsageReport))]
+[Union(6, typeof(ActivationRequest))]
 public abstract record AgentMessage;
 
 /// <summary>First frame of a session.</summary>
@@ -93,6 +95,12 @@ public sealed record SessionSettings : ManagerMessage
 
     /// <summary>Null in a cluster whose CA was never rotated.</summary>
     [Key(5)] public TrustSettings? Trust { get; init; }
+
+    /// <summary>
+    /// The time between two of the agent's <see cref="UsageReport"/> messages. Zero from an older leader, which can
+    /// read neither those nor an <see cref="ActivationRequest"/>.
+    /// </summary>
+    [Key(6)] public TimeSpan UsagePeriod { get; init; }
 }
 
 /// <summary>

@@ -182,6 +182,12 @@ public enum AgentAbilities
 
     /// <summary>It moves, backs up and restores volumes.</summary>
     VolumeTransfers = 524288,
+
+    /// <summary>It sends a <see cref="UsageReport"/> periodically.</summary>
+    UsageReports = 1048576,
+
+    /// <summary>Its proxy holds requests for services that are scaled to zero.</summary>
+    Activation = 2097152,
 }
 
 public enum NodeState

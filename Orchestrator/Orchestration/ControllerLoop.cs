@@ -1,12 +1,16 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Orchestration;
 
 /// <summary>What a controller needs from the outside.</summary>
 public sealed record ControllerContext(
-    StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Chance);
+    StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Chance)
+{
+    public Func<UsageSnapshot> Usage { get; init; } = static () => UsageSnapshot.Empty;
+}
 
 /// <summary>
 /// watch → decide → propose, for one controller. Runs as long as this manager leads. Changes that arrive while a
@@ -64,8 +68,10 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         var due = _agenda.TakeDue(_clock.Now);
         foreach (var key in due)
         {
-            var known = new ReconcileContext(
-                context.Store.Current, context.Time.GetUtcNow(), context.Ids);
+            var known = new ReconcileContext(context.Store.Current, context.Time.GetUtcNow(), context.Ids)
+            {
+                Usage = context.Usage(),
+            };
             var begin = context.Time.GetTimestamp();
             var parts = _agenda.Decide(known, key, _clock.Now);
             ControllerInstruments.Decisions.Record(context.Time.GetElapsedTime(begin).TotalSeconds, _label);

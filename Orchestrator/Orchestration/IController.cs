@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Orchestration;
 
@@ -63,4 +64,7 @@ public sealed record Decision(ImmutableArray<Change> Changes, DateTimeOffset? Wa
 }
 
 /// <summary>Everything a reconciler may know.</summary>
-public sealed record ReconcileContext(StateSnapshot State, DateTimeOffset Now, IdSource Ids);
+public sealed record ReconcileContext(StateSnapshot State, DateTimeOffset Now, IdSource Ids)
+{
+    public UsageSnapshot Usage { get; init; } = UsageSnapshot.Empty;
+}

@@ -152,7 +152,10 @@ internal sealed class LeaderLoops
     {
         // Each loop has its own: Random is not for several threads.
         var random = new Random(RandomNumberGenerator.GetInt32(int.MaxValue));
-        var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble);
+        var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble)
+        {
+            Usage = () => Dispatcher.Usage,
+        };
         return new ControllerLoop(controller, context, _context.Logging.CreateLogger<ControllerLoop>());
     }
 }

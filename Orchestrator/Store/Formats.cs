@@ -55,6 +55,9 @@ public static class Formats
     /// <summary>Pods, service names, and the moves and backups of volumes.</summary>
     public const int Pods = 14;
 
+    /// <summary>Autoscaling, placement by usage, evictions under memory pressure, and queues.</summary>
+    public const int Usage = 15;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {

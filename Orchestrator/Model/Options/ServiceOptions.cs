@@ -321,7 +321,8 @@ public static class ServiceOptions
     {
         foreach (var option in GatewayOptions.All.Concat(HttpOptions.All).Concat(CanaryOptions.All)
             .Concat(NetworkPolicyOptions.All).Concat(PodOptions.All).Concat(ContainerOptions.All)
-            .Concat(IdentityOptions.All))
+            .Concat(IdentityOptions.All).Concat(AutoscaleOptions.All).Concat(ActivationOptions.All)
+            .Concat(UsageOptions.All))
             ByLabel.Add(option.Label, option);
     }
 

@@ -1,0 +1,36 @@
+using Orchestrator.Model;
+
+namespace Orchestrator.Utilization;
+
+/// <summary>A service's values are sums over its tasks, except where noted. Units are those of
+/// <see cref="UsageRates"/>.</summary>
+public enum UsageMetric
+{
+    Cpu = 0,
+    Memory = 1,
+    NetworkIn = 2,
+    NetworkOut = 3,
+
+    /// <summary>Per second.</summary>
+    Requests = 4,
+
+    /// <summary>The number of running tasks.</summary>
+    Tasks = 5,
+
+    /// <summary>The largest sample of any one task.</summary>
+    PeakTaskCpu = 6,
+
+    /// <summary>The largest sample of any one task.</summary>
+    PeakTaskMemory = 7,
+}
+
+/// <summary>Values at equal intervals. Value i covers one step from Start + i × Step; NaN is missing data.</summary>
+public sealed record UsageSeries(DateTimeOffset Start, TimeSpan Step, ImmutableArray<float> Values);
+
+/// <summary>The stored history on this manager. Reads are thread-safe, and may touch the local disk.</summary>
+public interface IUsageHistory
+{
+    /// <summary>Returns the steps that are complete. Steps are aligned to the Unix epoch.</summary>
+    /// <param name="step">a multiple of the resolution that is kept for that time; 5 minutes are kept for 14 days</param>
+    UsageSeries Read(ServiceId service, UsageMetric metric, DateTimeOffset from, DateTimeOffset until, TimeSpan step);
+}
