@@ -128,23 +128,42 @@ internal sealed class ProxyProtocolsTests
             Content = new ByteArrayContent([1]) { Headers = { ContentType = new("application/grpc") } },
         };
         var call = rig.Client.SendAsync(request);
-        await using var task = new NetworkStream(await listener.AcceptSocketAsync(), ownsSocket: true);
-        await task.ReadExactlyAsync(new byte[24]);
-        await task.WriteAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 0, 0 }); // SETTINGS
+        var streams = 0;
+        using var patience = new CancellationTokenSource(Eventually.Patience);
 
-        // Refuses the first stream that has data, and responds to the next one.
-        for (var (frame, streams) = (new byte[9], 0); streams < 2;)
+        // The proxy closes a connection that is idle for a second, so the retry may arrive on another one.
+        while (!call.IsCompleted)
         {
-            await task.ReadExactlyAsync(frame).AsTask().WaitAsync(Eventually.Patience);
-            await task.ReadExactlyAsync(new byte[(frame[1] << 8) | frame[2]]);
-            if (frame is [_, _, 1, 0, ..])
-                await task.WriteAsync(streams++ == 0
-                    ? (byte[])[0, 0, 4, 3, 0, .. frame[5..], 0, 0, 0, 7]
-                    : [0, 0, 1, 1, 5, .. frame[5..], 0x88]);
+            await using var task = new NetworkStream(await listener.AcceptSocketAsync(patience.Token), ownsSocket: true);
+            try
+            {
+                await RefuseThenRespondAsync(task);
+                await ((Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch (IOException) when (streams < 2)
+            {
+                // Accept the next connection.
+            }
         }
         using var response = await call;
         Assert.That(response.StatusCode, Is.EqualTo(HttpStatusCode.OK));
         Assert.That(rig.Report.Attempts.Sum(counters => counters.Failures), Is.Zero);
+
+        // Refuses the first stream that has data, and responds to the next one.
+        async Task RefuseThenRespondAsync(Stream task)
+        {
+            await task.ReadExactlyAsync(new byte[24], patience.Token);
+            await task.WriteAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 0, 0 }); // SETTINGS
+            for (var frame = new byte[9]; streams < 2;)
+            {
+                await task.ReadExactlyAsync(frame, patience.Token);
+                await task.ReadExactlyAsync(new byte[(frame[1] << 8) | frame[2]], patience.Token);
+                if (frame is [_, _, 1, 0, ..])
+                    await task.WriteAsync(streams++ == 0
+                        ? (byte[])[0, 0, 4, 3, 0, .. frame[5..], 0, 0, 0, 7]
+                        : [0, 0, 1, 1, 5, .. frame[5..], 0x88]);
+            }
+        }
     }
 
     [TestCase("text/event-stream")]
