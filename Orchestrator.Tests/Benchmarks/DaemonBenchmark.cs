@@ -8,7 +8,10 @@ namespace Orchestrator.Tests.Benchmarks;
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class DaemonBenchmark
 {
-    private static readonly int Samples = BenchmarkSize.Of(15, smoke: 1);
+    private static readonly int Samples = BenchmarkSize.Of(120, smoke: 1);
+
+    /// <summary>Seconds until the memory of the startup has been returned.</summary>
+    private static readonly int Settling = BenchmarkSize.Of(30, smoke: 0);
     private static readonly int Runs = BenchmarkSize.Of(20, smoke: 1);
 
     [Test]
@@ -30,8 +33,10 @@ internal sealed class DaemonBenchmark
             workers.Add(Megabytes(worker.Pid));
         }
         // A manager's daemon is manager and worker together; a worker's has the agent alone.
-        Figures.Report("daemon.rss_mb", Figures.Median(managers), "MB");
-        Figures.Report("daemon.rss_worker_mb", Figures.Median(workers), "MB");
+        Figures.Report("daemon.rss_startup_mb", managers.Max(), "MB");
+        Figures.Report("daemon.rss_mb", managers.Skip(Settling).Max(), "MB");
+        Figures.Report("daemon.rss_worker_mb", workers.Skip(Settling).Max(), "MB");
+        Figures.Report("daemon.anonymous_mb", Megabytes(manager.Pid, "RssAnon:"), "MB");
 
         var times = new List<double>();
         for (var run = 0; run < Runs; run++)
@@ -43,9 +48,9 @@ internal sealed class DaemonBenchmark
         Figures.Report("cli.node_ls_ms", Figures.Median(times), "ms");
     }
 
-    internal static double Megabytes(int pid)
+    internal static double Megabytes(int pid, string field = "VmRSS:")
     {
-        var line = File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith("VmRSS:"));
+        var line = File.ReadLines($"/proc/{pid}/status").Single(line => line.StartsWith(field, StringComparison.Ordinal));
         return double.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) / 1024;
     }
 }

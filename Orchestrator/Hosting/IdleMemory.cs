@@ -6,10 +6,10 @@ namespace Orchestrator.Hosting;
 /// </summary>
 internal static class IdleMemory
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
     /// <summary>Bytes that a daemon with little to do allocates in a period.</summary>
-    private const long Quiet = 8 << 20;
+    private const long Quiet = 4 << 20;
 
     /// <summary>Bytes allocated since the last time that make it worth a pause of some milliseconds.</summary>
     private const long Rush = 24 << 20;
@@ -18,13 +18,14 @@ internal static class IdleMemory
     {
         using var timer = new PeriodicTimer(Period, time);
         var before = 0L;
-        var collected = 0L;
+        var collected = -Rush; // the startup counts as a rush
         while (await timer.WaitForNextTickAsync(ct))
         {
             var now = GC.GetTotalAllocatedBytes();
             if (IsWorthIt(before, now, collected))
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+                CodePages.Release();
                 collected = now;
             }
             before = now;
