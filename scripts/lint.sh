@@ -59,7 +59,9 @@ check_csharp() {
   local status=0 log=$output/csharp.txt
   # Findings stay warnings, so that one in the product does not hide those in the tests. An incremental build would not
   # repeat them. The separate output and compiler let this run beside tests; IDE0005 needs the documentation file.
-  dotnet build Orchestrator.Tests -c Release -v q --artifacts-path $output/dotnet --no-incremental \
+  # With a nursery of 256 MB (hexadecimal), the compiler spends less time collecting.
+  DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 \
+    dotnet build Orchestrator.Tests -c Release -v q --artifacts-path $output/dotnet --no-incremental \
     --disable-build-servers -p:RunAnalyzers=true -p:GenerateDocumentationFile=true -p:TreatWarningsAsErrors=false \
     >$log 2>&1 || { status=1; tail -n 5 $log; }
   grep -E ': (warning|error) ' $log | sed "s|^$PWD/||; s| \[/.*||" | sort -u && status=1

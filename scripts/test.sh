@@ -55,8 +55,7 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 }
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
-lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade}Tests
-lane gateway Integration.GatewayLabTests
+lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,GatewayLab}Tests
 lane applications Integration.{Application,StacksLab,Durability}Tests TaskSocketLabTests OldestEngineTests \
   {Namespace,SecurityContext,PushedImage,PortInference,Kubernetes,VolumeMove}LabTests \
   Chaos.ChaosTests Page.{TeamPage,Terminal}Tests
@@ -76,13 +75,16 @@ run() { # run LANE [WORKERS]: without workers, fixtures run one at a time
     "NUnit.NumberOfTestWorkers=${2:-0}" "NUnit.TestOutputXml=$PWD/$results/$1"
 }
 
-# The server collector's threads wait for each other when other processes occupy the cores.
+# The server collector's threads wait for each other when other processes occupy the cores. A nursery of 64 MB
+# (hexadecimal) saves collections in the simulations.
 # Tests that block a pool thread must not delay the others: the pool starts with 16 (hexadecimal 10) threads.
-run_unit() { DOTNET_gcServer=0 DOTNET_ThreadPool_ForceMinWorkerThreads=10 run unit $(($(nproc) + 1)); }
+run_unit() {
+  DOTNET_gcServer=0 DOTNET_GCgen0size=4000000 DOTNET_ThreadPool_ForceMinWorkerThreads=10 run unit $(($(nproc) + 1))
+}
 
 install_prerequisites() {
   local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
-    prometheus chromium openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
+    prometheus chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap)
   scripts/need-packages.sh "${packages[@]}" || return
@@ -120,7 +122,7 @@ run_all() {
   wait "${busy[@]}"
   run labs & busy=($!)
   run daemons & busy+=($!)
-  { run networks; run gateway; run upgrades; } & busy+=($!)
+  { run networks; run upgrades; } & busy+=($!)
   run applications
   wait "${busy[@]}"
   # These tests count single lost requests or use the default timeouts, so they need a quiet machine.

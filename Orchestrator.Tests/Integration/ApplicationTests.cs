@@ -112,6 +112,7 @@ internal sealed class ApplicationTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_partition_starts_no_second_database_and_loses_no_write()
     {
         await Lab.Cut(_postgresHost);

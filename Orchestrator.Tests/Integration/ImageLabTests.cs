@@ -81,6 +81,7 @@ public sealed class ImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task Whoever_calls_the_services_hook_gives_all_tasks_the_newest_image()
     {
         Push("first");

@@ -4,8 +4,8 @@ namespace Orchestrator.Tests.Integration;
 
 /// <summary>Thirty tasks behind a published port that is asked all the time, at every host, whatever is done to them.</summary>
 [TestFixture(Client.Swarmnet)]
-[TestFixture(Client.Docker, Category = "Long")]
-[Category("Lab")]
+[TestFixture(Client.Docker)]
+[Category("Lab"), Category("Long")]
 [NonParallelizable]
 internal sealed class LoadedClusterTests(Client client)
 {
@@ -64,7 +64,6 @@ internal sealed class LoadedClusterTests(Client client)
     }
 
     [Test]
-    [Category("Long")]
     public async Task An_update_whose_leader_is_killed_goes_on_and_loses_no_request()
     {
         var killed = await LeaderAsync(_cluster.Manager);

@@ -51,6 +51,7 @@ internal sealed class OutageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_task_ended_by_the_engine_is_restarted_on_failure_and_moves_if_the_engine_stays_down()
     {
         await CreateAsync("--replicas", "2", "--restart-condition", "on-failure", "--restart-delay", "100ms",

@@ -36,7 +36,7 @@ internal sealed class OverlayDemoTests
         _daemons.Clear();
     }
 
-    [TestCase("docker")]
+    [TestCase("docker", Category = "Long")]
     [TestCase("swarmnet")]
     public async Task The_tutorial_works_on_every_host_and_leaving_leaves_nothing(string client)
     {

@@ -17,6 +17,7 @@ internal sealed class PrometheusTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_killed_worker_raises_the_alert_for_a_lost_node()
     {
         string[] names = ["manager1", "manager2", "manager3", "worker1", "worker2"];

@@ -64,6 +64,7 @@ internal sealed class StacksLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_stack_is_deployed_changed_rolled_back_and_removed_while_daemons_are_killed()
     {
         var folder = Directory.CreateDirectory(Path.Combine(_cluster.Manager.Scratch, "shop")).FullName;

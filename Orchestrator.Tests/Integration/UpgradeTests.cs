@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration;
 /// <summary>
 /// A cluster of the released version becomes one of this version, host by host, while clients write. Real daemons of both.
 /// </summary>
-[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second)]
+[TestFixture(ReleasedVersion.First, Category = "Long"), TestFixture(ReleasedVersion.Second)]
 internal sealed class UpgradeTests(string release)
 {
     /// <summary>So that whoever was away gets a snapshot, also an older manager from a newer one.</summary>

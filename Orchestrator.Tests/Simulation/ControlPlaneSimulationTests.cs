@@ -17,7 +17,7 @@ public sealed class ControlPlaneSimulationTests
     private const int Hundred = 100;
     private const string Full = "addresses of network small";
 
-    private static readonly int SeedsPerHundred = TestScale.Choose(sample: 10, all: 40, longRun: Hundred);
+    private static readonly int SeedsPerHundred = TestScale.Choose(sample: 10, all: 20, longRun: Hundred);
 
     [Test]
     public void Whatever_happens_nothing_is_overcommitted_and_in_the_end_everything_runs([Range(1, Long)] int seed)

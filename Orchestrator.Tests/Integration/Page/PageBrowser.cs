@@ -3,8 +3,10 @@ using Microsoft.Playwright;
 
 namespace Orchestrator.Tests.Integration.Page;
 
-/// <summary>The machine's own chromium, or the browser that <c>SWARMNET_TEST_BROWSER</c> names; the package has none of
-/// its own here.</summary>
+/// <summary>
+/// The browser that <c>SWARMNET_TEST_BROWSER</c> names, or the machine's Chromium. Its headless shell is preferred,
+/// because it needs half the CPU time.
+/// </summary>
 internal sealed class PageBrowser : IAsyncDisposable
 {
     /// <summary>Milliseconds: another test may need the machine at the same time.</summary>
@@ -13,12 +15,14 @@ internal sealed class PageBrowser : IAsyncDisposable
     private readonly IPlaywright _driver;
     private readonly IBrowser _browser;
     private readonly ConcurrentQueue<string> _errors = new();
+    private readonly ConcurrentQueue<string> _failedRequests = new();
 
     private PageBrowser(IPlaywright driver, IBrowser browser) => (_driver, _browser) = (driver, browser);
 
     public static async Task<PageBrowser> StartAsync()
     {
-        var name = Environment.GetEnvironmentVariable("SWARMNET_TEST_BROWSER") is { Length: > 0 } named ? named : "chromium";
+        var name = Environment.GetEnvironmentVariable("SWARMNET_TEST_BROWSER") is { Length: > 0 } named ? named
+            : Programs.Find("chromium-headless-shell") ?? "chromium";
         var program = Programs.Find(name);
         if (program is null)
             Assert.Ignore($"needs {name}");
@@ -44,6 +48,7 @@ internal sealed class PageBrowser : IAsyncDisposable
         context.SetDefaultTimeout(Patience);
         var page = await context.NewPageAsync();
         page.PageError += (_, error) => _errors.Enqueue(error);
+        page.RequestFailed += (_, request) => _failedRequests.Enqueue($"{request.Url}: {request.Failure}");
         page.Console += (_, message) =>
         {
             if (message.Text.Contains("Content Security Policy"))
@@ -69,6 +74,8 @@ internal sealed class PageBrowser : IAsyncDisposable
                 }
             await context.CloseAsync();
         }
+        while (_failedRequests.TryDequeue(out var request))
+            await TestContext.Out.WriteLineAsync($"failed request: {request}");
         string[] errors = [.. _errors];
         _errors.Clear();
         Assert.That(errors, Is.Empty);
