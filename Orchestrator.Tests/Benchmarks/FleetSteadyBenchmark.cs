@@ -42,10 +42,11 @@ internal sealed class FleetSteadyBenchmark
         Fleet.Say($"{tasks} tasks run");
 
         await TellAsync(fleet, QuietNewsPerSecond, Settle, ct);
-        var before = fleet.LeaderTime();
+        var (before, samples) = (fleet.LeaderTime(), fleet.Nodes.Agents.Sum(agent => agent.Samples));
         var (seconds, _) = await TellAsync(fleet, QuietNewsPerSecond, Turn, ct);
         var share = (fleet.LeaderTime() - before).TotalSeconds / seconds;
         Figures.Report("fleet.steady_leader_percent", 100 * share, "%");
+        Fleet.Say($"{(fleet.Nodes.Agents.Sum(agent => agent.Samples) - samples) / seconds:F0} task samples per second");
 
         await TellAsync(fleet, MostNewsPerSecond, Settle, ct);
         var news = await TellAsync(fleet, MostNewsPerSecond, Turn, ct);

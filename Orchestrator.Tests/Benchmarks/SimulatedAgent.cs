@@ -1,12 +1,13 @@
 using System.Threading.Channels;
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 using Orchestrator.Tests.Dispatching;
 
 namespace Orchestrator.Tests.Benchmarks;
 
 /// <summary>
 /// An agent without a runtime, over a connection with TLS of its own: it says of each task at once that it is what the
-/// managers want. As a real one it sends heartbeats, and has one report under way while the next one gathers; states that a
+/// managers want. As a real one it sends heartbeats and usage, and has one report under way while the next one gathers; states that a
 /// task only passes through are not told.
 /// </summary>
 internal sealed class SimulatedAgent : IAsyncDisposable
@@ -20,16 +21,21 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly List<TaskId> _running = [];
     private readonly Dictionary<TaskId, TaskStatusUpdate> _waiting = [];
+    private readonly Dictionary<TaskId, ServiceId> _services = [];
+    private readonly Random _random;
+    private long _usageTicks;
+    private long _samples;
     private ulong _sent;
     private int _underWay;
     private int _next;
     private long _confirmed;
 
-    private SimulatedAgent(ScriptedAgent session, Action<NetworkSet>? told)
+    private SimulatedAgent(ScriptedAgent session, Action<NetworkSet>? told, string hostname)
     {
         (_session, _told) = (session, told);
+        (_random, _usageTicks) = (new Random((int)StableHash.Of(hostname)), session.Settings.UsagePeriod.Ticks);
         Ended = ListenAsync(_stop.Token);
-        _loops = Task.WhenAll(Ended, SpeakAsync(_stop.Token), BeatAsync(_stop.Token));
+        _loops = Task.WhenAll(Ended, SpeakAsync(_stop.Token), BeatAsync(_stop.Token), SampleAsync(_stop.Token));
     }
 
     /// <summary>Unlike a real one it opens no other session when the manager has ended this one.</summary>
@@ -37,6 +43,9 @@ internal sealed class SimulatedAgent : IAsyncDisposable
 
     /// <summary>Statuses that the managers have on disk.</summary>
     public long Confirmed => Interlocked.Read(ref _confirmed);
+
+    /// <summary>Task samples that it has reported. An older leader asks for none.</summary>
+    public long Samples => Interlocked.Read(ref _samples);
 
     /// <summary>Completes when the manager has sent the first set of tasks: the node is ready.</summary>
     /// <param name="told">takes what it is told of networks, and that is in force at once</param>
@@ -49,7 +58,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
         {
             // The receipt of the next one counts for it too.
         }
-        return new SimulatedAgent(session, told);
+        return new SimulatedAgent(session, told, description.Hostname);
     }
 
     /// <summary>Has something new to say of one of its running tasks, of each in turn.</summary>
@@ -87,6 +96,9 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                     _told?.Invoke(set);
                     _said.Writer.TryWrite(new NetworkReceipt { Number = set.ResultsIn });
                     break;
+                case SessionSettings settings:
+                    Interlocked.Exchange(ref _usageTicks, settings.UsagePeriod.Ticks);
+                    break;
                 case StatusReceipt receipt:
                     Confirm(receipt.Number);
                     break;
@@ -104,6 +116,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                     _running.Remove(task.TaskId);
                 else if (task.Desired > TaskState.Ready)
                     _running.Add(task.TaskId);
+                _services[task.TaskId] = task.ServiceId;
                 Say(task.TaskId, task.Desired switch
                 {
                     <= TaskState.Ready => TaskState.Ready,
@@ -112,7 +125,10 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                 }, "as wanted");
             }
             foreach (var task in set.Removed)
+            {
                 _running.Remove(task);
+                _services.Remove(task);
+            }
             Report();
         }
     }
@@ -154,6 +170,42 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     {
         await foreach (var message in _said.Reader.ReadAllAsync(ct))
             await _session.SayAsync(message, ct);
+    }
+
+    private async Task SampleAsync(CancellationToken ct)
+    {
+        for (var before = TimeSpan.Zero; TimeSpan.FromTicks(Interlocked.Read(ref _usageTicks)) is { Ticks: > 0 } period; before = period)
+        {
+            using var timer = new PeriodicTimer(period == before ? period : period * (0.01 + _random.NextDouble()));
+            await timer.WaitForNextTickAsync(ct);
+            _said.Writer.TryWrite(Usage(period));
+        }
+    }
+
+    /// <summary>Varying numbers for every task, and requests for up to ten services.</summary>
+    private UsageReport Usage(TimeSpan period)
+    {
+        lock (_gate)
+        {
+            Interlocked.Add(ref _samples, _running.Count);
+            return new UsageReport
+            {
+                Host = Rates(_running.Count + 1),
+                Tasks =
+                [
+                    .. _running.Select(task => new TaskSample { TaskId = task, ServiceId = _services[task], Rates = Rates(1), Window = period }),
+                ],
+                Requests =
+                [
+                    .. _services.Values.Distinct().Take(10)
+                        .Select(service => new RequestSample { ServiceId = service, PerSecond = 50 * _random.NextDouble(), InFlight = 1 }),
+                ],
+            };
+        }
+
+        UsageRates Rates(int tasks) => new(
+            tasks * _random.NextDouble() / 2, tasks * (200e6 + _random.Next(1 << 24)), tasks * 1e5 * _random.NextDouble(),
+            tasks * 1e6 * _random.NextDouble());
     }
 
     private async Task BeatAsync(CancellationToken ct)

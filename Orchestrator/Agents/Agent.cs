@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orchestrator.Agents.Guests;
 using Orchestrator.Agents.Images;
 using Orchestrator.Agents.Joining;
+using Orchestrator.Agents.Sampling;
 using Orchestrator.Agents.Sessions;
 using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
@@ -36,6 +37,7 @@ public sealed partial class Agent : IDisposable
     private readonly VolumeAgent _volumes;
     private readonly ImageAgent _images;
     private readonly TaskMeter _meter;
+    private readonly UsageSampler _usage;
     private readonly StreamServer _streams;
     private readonly ILogger _log;
 
@@ -59,6 +61,10 @@ public sealed partial class Agent : IDisposable
         });
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
+        _usage = new UsageSampler(context, () => runners.Records())
+        {
+            Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.TakeMemoryPressure,
+        };
         _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
         storage.Images?.Changed = _monitor.TakeImages;
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
@@ -82,7 +88,7 @@ public sealed partial class Agent : IDisposable
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
         {
             Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
-            Streams = _streams,
+            Streams = _streams, Usage = _usage,
         };
         _trust = new TrustKeeper(context, _roster, Renewed, () => _renewal!.Look());
         _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
@@ -120,6 +126,7 @@ public sealed partial class Agent : IDisposable
             .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
             _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
+            _usage.RunAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
         ct.ThrowIfCancellationRequested();
@@ -190,6 +197,7 @@ public sealed partial class Agent : IDisposable
     {
         _file.Changed();
         _trust.Take(_roster.Settings.Trust);
+        _usage.SetPeriod(_roster.Settings.UsagePeriod);
         _renewal.Look();
     }
 

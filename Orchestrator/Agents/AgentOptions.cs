@@ -35,6 +35,12 @@ public sealed record AgentOptions
     /// <summary>With less free disk space, unneeded images are removed.</summary>
     public FreeSpaceThreshold ImageGcFreeDisk { get; init; }
 
+    /// <summary>With less available memory, the node is under memory pressure.</summary>
+    public FreeSpaceThreshold MinFreeMemory { get; init; }
+
+    /// <summary>The directory that holds the <c>proc</c> and <c>sys</c> to sample; empty for the root.</summary>
+    public string KernelRoot { get; init; } = "";
+
     public string DaemonVersion { get; init; } = "";
 
     /// <summary><c>ip:port</c> of managers to try besides those that earlier sessions named.</summary>

@@ -24,6 +24,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private readonly Signal _suspected = new(agent.Clock);
     private readonly Lock _gate = new();
     private volatile VolumeRemovalResult[] _removals = [];
+    private volatile string _memoryPressure = "";
     private bool _hasAsked;
     private long? _unavailableSince;
     private NodeDescription _current = WithHost(
@@ -44,6 +45,13 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
 
     /// <summary>The node's pushed images have changed.</summary>
     public void TakeImages() => TryReplace();
+
+    /// <param name="reason">empty without pressure</param>
+    public void TakeMemoryPressure(string reason)
+    {
+        _memoryPressure = reason;
+        TryReplace();
+    }
 
     /// <summary>The results go out with the next inventory, which no longer lists the removed volumes.</summary>
     public void ReportRemovals(VolumeRemovalResult[] results)
@@ -75,7 +83,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     {
         lock (_gate)
         {
-            var next = storage.AddTo(told ?? _current) with { Networking = agent.Network.Description };
+            var next = storage.AddTo(told ?? _current).WithMemoryPressure(_memoryPressure)
+                with { Networking = agent.Network.Description };
             if (Canonical.Same(_current, next))
                 return false;
             Volatile.Write(ref _current, next);
@@ -134,7 +143,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         Reserved = agent.Options.Reserved,
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
             | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers
-            | AgentAbilities.CaRotation
+            | AgentAbilities.CaRotation | AgentAbilities.UsageReports
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };

@@ -34,7 +34,7 @@ public sealed record DaemonOptions
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
         "generic-resources", "insecure-registries", "log-level", "log-format",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
-        "allow-host-access",
+        "allow-host-access", "min-free-memory",
     ];
 
     public string DataDirectory { get; init; } = "/var/lib/swarmnet";
@@ -95,6 +95,9 @@ public sealed record DaemonOptions
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
     public FreeSpaceThreshold MinFreeDisk { get; init; } = new(Percent: 5, Bytes: 1L << 30);
 
+    /// <summary>With less available memory, the node is under memory pressure.</summary>
+    public FreeSpaceThreshold MinFreeMemory { get; init; } = new(Percent: 3, Bytes: 512L << 20);
+
     /// <summary>With less free disk space, unneeded images are removed.</summary>
     public FreeSpaceThreshold ImageGcFreeDisk { get; init; } = new(Percent: 15, Bytes: 10L << 30);
 
@@ -150,6 +153,7 @@ public sealed record DaemonOptions
             AllowedHostAccess = Many(sources, "allow-host-access", NodeAllowances.Parse)
                 .Aggregate(AgentAbilities.None, (all, one) => all | one),
             MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
+            MinFreeMemory = Threshold(sources, "min-free-memory") ?? defaults.MinFreeMemory,
             ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
             InsecureRegistries = new([.. Many(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
             LogLevel = Parse(sources, "log-level", text => new LogLevels(text).ToString()) ?? defaults.LogLevel,

@@ -11,8 +11,6 @@ namespace Orchestrator.Dispatching;
 /// </summary>
 public sealed class Dispatcher
 {
-    private const int NudgedAtOnce = 32;
-
     /// <summary>A node takes some 50 ms to put a change into force, however small it is.</summary>
     private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(50);
 
@@ -49,7 +47,7 @@ public sealed class Dispatcher
     /// <summary>Cancelled unless <see cref="RunAsync"/> runs.</summary>
     internal CancellationToken Life => _life;
 
-    public UsageSnapshot Usage { get; } = UsageSnapshot.Empty;
+    public UsageSnapshot Usage => _shared.Usage.Current;
 
     /// <summary>Runs until cancelled, or until one of its loops fails; every session is closed then.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -63,7 +61,7 @@ public sealed class Dispatcher
         [
             WatchAsync(first, life.Token), SpreadAsync(first, life.Token), _shared.Held.RunAsync(life.Token),
             _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token),
-            new DataPathMonitor(_context, _shared.Nodes).RunAsync(life.Token),
+            new DataPathMonitor(_context, _shared.Nodes).RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
         ];
         try
         {
@@ -126,7 +124,8 @@ public sealed class Dispatcher
             _shared.Table = next;
             if (next.Version != before.Version)
                 _spread.Set();
-            await NudgeAsync(AffectedNodes.Of(before.State, change));
+            await _shared.Sessions.NudgeInBatchesAsync(
+                AffectedNodes.Of(before.State, change) ?? _shared.Sessions.Nodes);
             before = next;
         }
     }
@@ -141,23 +140,9 @@ public sealed class Dispatcher
             await _spread.WaitAsync(ct);
             var next = _shared.Table;
             var news = new RouteNews(told, next);
-            await NudgeAsync(_shared.Sessions.Nodes.Where(news.Concerns).ToHashSet());
+            await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(news.Concerns).ToHashSet());
             told = next;
             await Task.Delay(Gathering, _context.Time, ct);
-        }
-    }
-
-    /// <summary>
-    /// A few at a time: else the log's own work would wait behind that of a thousand sessions, on a small machine for
-    /// so long that this manager would not lead any more.
-    /// </summary>
-    /// <param name="nodes">null = every node</param>
-    private async Task NudgeAsync(IReadOnlySet<NodeId>? nodes)
-    {
-        foreach (var part in (nodes ?? _shared.Sessions.Nodes).Chunk(NudgedAtOnce))
-        {
-            _shared.Sessions.Nudge(part);
-            await Task.Yield();
         }
     }
 }

@@ -8,6 +8,7 @@ using Orchestrator.Security;
 using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Dispatching;
 
@@ -42,6 +43,7 @@ public static class DispatchingEndpoints
         Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
         Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
         Post(ClusterPaths.Invite, InviteAsync).Requires(Verb.Create, "stream-invitation");
+        Post(ClusterPaths.Usage, UsageAsync).Requires(Verb.Read, "usage");
 
         IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
             routes.MapPost(
@@ -164,6 +166,12 @@ public static class DispatchingEndpoints
         var request = await ReadAsync<InviteRequest>(context, MaxBodyBytes, ct);
         var outcome = dispatcher.Invite(request.NodeId, request.Invitation);
         await WriteAsync(context, new InviteResponse { Outcome = outcome }, ct);
+    }
+
+    private static Task UsageAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    {
+        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        return WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
     }
 
     private static string AddressOf(HttpContext context)

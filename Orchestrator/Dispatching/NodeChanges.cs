@@ -27,6 +27,9 @@ internal static class NodeChanges
             description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
         if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
             description = description with { Networking = failing with { ProxyError = "" } };
+        // An older leader would ignore it, and older managers would derive other events.
+        if (state.Level < Formats.Usage)
+            description = description.WithMemoryPressure("");
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady
             ? node.Status with { Address = address }

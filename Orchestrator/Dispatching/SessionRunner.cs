@@ -62,6 +62,9 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     session.Networks.Acknowledge(receipt.Number);
                     context.Held.Acknowledge(session.Node, session.Networks.InForce);
                     break;
+                case UsageReport usage:
+                    context.Usage.Add(session.Node, usage);
+                    break;
                 case AgentStatusReport report:
                     await AddAsync(report, ct);
                     break;

@@ -7,6 +7,8 @@ namespace Orchestrator.Dispatching;
 /// <summary>The one session of each connected node, and when each node was last heard of.</summary>
 internal sealed class SessionTable(TimeProvider time)
 {
+    private const int NudgedAtOnce = 32;
+
     private readonly ConcurrentDictionary<string, NodeSession> _sessions = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, LastSign> _lastSeen = new(StringComparer.Ordinal);
     private readonly SteadyClock _clock = new(time);
@@ -100,6 +102,16 @@ internal sealed class SessionTable(TimeProvider time)
     {
         foreach (var node in nodes)
             Find(node)?.Nudge();
+    }
+
+    /// <summary>Otherwise Raft would wait behind a thousand sessions, and could lose the leadership.</summary>
+    public async Task NudgeInBatchesAsync(IEnumerable<NodeId> nodes)
+    {
+        foreach (var part in nodes.Chunk(NudgedAtOnce))
+        {
+            Nudge(part);
+            await Task.Yield();
+        }
     }
 
     /// <summary>Closes every session, and those that may still be opened.</summary>

@@ -21,6 +21,8 @@ internal sealed record SessionsContext(
 
     public HeldStops Held { get; } = new(Sessions, Outside.Time);
 
+    public UsageIntake Usage { get; } = new(Outside, Sessions);
+
     /// <summary>Sure about it: a manager that is behind asks the log first.</summary>
     public async Task<bool> IsRemovedAsync(NodeId node, CancellationToken ct)
     {
@@ -42,5 +44,6 @@ internal sealed record SessionsContext(
         Incarnation = Outside.Incarnation,
         Term = Outside.Term,
         Trust = CaRotations.SettingsOf(State.Cluster, State.Node(node), State.Nodes.Count),
+        UsagePeriod = Usage.Current.Period,
     };
 }

@@ -56,6 +56,9 @@ internal static class DaemonCommand
             ["min-free-disk"] = SettingFlag(FlagSection.Resources, "--min-free-disk", "size",
                 "Free disk space below which this node takes no new tasks: a size, a percentage, or 0 to disable\n"
                     + "(default: the smaller of 5% and 1g)"),
+            ["min-free-memory"] = SettingFlag(FlagSection.Resources, "--min-free-memory", "size",
+                "Available memory below which this node takes no new tasks: a size, a percentage, or 0 to disable\n"
+                    + "(default: the smaller of 3% and 512m)"),
             ["image-gc-free-disk"] = SettingFlag(FlagSection.Resources, "--image-gc-free-disk", "size",
                 "Free disk space below which unneeded images are removed: a size, a percentage, or 0 to disable\n"
                     + "(default: the smaller of 15% and 10g)"),

@@ -51,6 +51,9 @@ public static class ClusterPaths
     /// <summary>POST, managers only: <see cref="InviteRequest"/> → <see cref="InviteResponse"/>.</summary>
     public const string Invite = "/swarmnet/v1/manager/invite";
 
+    /// <summary>POST without a body, managers only: the leader's usage snapshot.</summary>
+    public const string Usage = "/swarmnet/v1/manager/usage";
+
     /// <summary>Extended CONNECT to <c>Streams/{streamId}</c>, by the invited node: a duplex byte stream.</summary>
     public const string Streams = "/swarmnet/v1/streams";
 

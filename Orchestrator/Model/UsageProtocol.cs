@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Model;
 
-/// <summary>What a task, a service or a node uses. Rates are averages over the time since the previous sample.</summary>
+/// <summary>What a task, a service or a node uses. Rates are averages since the previous sample.</summary>
 /// <param name="Cpu">in cores</param>
 /// <param name="Memory">in bytes, without reclaimable file cache</param>
 /// <param name="NetworkIn">in bytes per second</param>
@@ -26,6 +26,9 @@ public sealed record UsageRates(
 [MessagePackObject]
 public sealed record UsageReport : AgentMessage
 {
+    /// <summary>For tasks and for services. A full report fits in <see cref="FrameLimits.FromAgent"/>.</summary>
+    public const int MaxRows = 10_000;
+
     /// <summary>The whole host, with processes that are not tasks; null if it could not be read.</summary>
     [Key(0)] public UsageRates? Host { get; init; }
 
@@ -37,6 +40,9 @@ public sealed record UsageReport : AgentMessage
 
     /// <summary>A proxy could not be read, so <see cref="Requests"/> is a lower bound.</summary>
     [Key(3)] public bool LacksRequests { get; init; }
+
+    /// <summary>The bytes by which the host's available memory is below the node's threshold.</summary>
+    [Key(4)] public long MemoryShortage { get; init; }
 }
 
 [MessagePackObject]

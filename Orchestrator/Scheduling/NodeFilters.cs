@@ -87,6 +87,7 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeLabels,
             Detail = (_, candidate) => RefusalDetails.DiskFull(candidate),
         },
+        PressureAllowance.Filter,
         SecurityFilters.ProcessRuntime,
         new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
         {

@@ -6,8 +6,25 @@ namespace Orchestrator.Utilization;
 /// <param name="At">when it arrived, by the leader's clock</param>
 public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
 {
+    /// <summary>Built on first use. A copy of this record with another report builds its own.</summary>
+    private TaskIndex? _index;
+
     /// <summary>The host's smoothed usage, with its trend; null if the host could not be read.</summary>
     public UsageRates? Predicted { get; init; }
+
+    public TaskSample? Of(TaskId task)
+    {
+        if (_index is not { } index || !ReferenceEquals(index.Report, Report))
+            _index = index = new(Report, Report.Tasks.DistinctBy(one => one.TaskId).ToDictionary(one => one.TaskId));
+        return index.Samples.GetValueOrDefault(task);
+    }
+
+    public bool Equals(NodeSample? other) =>
+        other is not null && At == other.At && Report == other.Report && Predicted == other.Predicted;
+
+    public override int GetHashCode() => HashCode.Combine(At, Report, Predicted);
+
+    private sealed record TaskIndex(UsageReport Report, Dictionary<TaskId, TaskSample> Samples);
 }
 
 /// <summary>The requests that all proxies have sent to a service.</summary>
@@ -43,9 +60,7 @@ public sealed record UsageSnapshot
 
     /// <returns>null if the task was not in the latest report of its node</returns>
     public TaskSample? Of(ServiceTask task) =>
-        task.NodeId is { } node && Nodes.TryGetValue(node, out var sample)
-            ? sample.Report.Tasks.FirstOrDefault(one => one.TaskId == task.Id)
-            : null;
+        task.NodeId is { } node && Nodes.TryGetValue(node, out var sample) ? sample.Of(task.Id) : null;
 
     public RequestRate RequestsOf(ServiceId service) => Requests.TryGetValue(service, out var sum)
         ? new(sum.PerSecond, sum.InFlight, HasAllRequests)

@@ -1,6 +1,8 @@
 using Orchestrator.Agents;
+using Orchestrator.Agents.Sampling;
 using Orchestrator.Agents.Sessions;
 using Orchestrator.Model;
+using Orchestrator.Primitives;
 
 namespace Orchestrator.Tests.Simulation.Cluster;
 
@@ -13,6 +15,7 @@ internal sealed class AgentSessions
     private readonly AgentLife _agent;
     private readonly StatusOutbox _outbox;
     private readonly ManagerRoster _roster;
+    private readonly MemoryMonitor _memory = new(new FreeSpaceThreshold(Percent: 3, long.MaxValue));
     private Link? _link;
     private bool _isGreeted;
     private bool _speaksSoon;
@@ -25,9 +28,13 @@ internal sealed class AgentSessions
         _roster = new ManagerRoster([.. cluster.ManagerAddresses]);
         _roster.Learn(agent.Host.Disk.Session);
         agent.After(TimeSpan.FromMilliseconds(cluster.Random.Next(500)), Connect);
+        if (cluster.Usage.IsEnabled)
+            Sample();
     }
 
     public SessionSettings Settings => _roster.Settings;
+
+    private NodeDescription Description => _agent.Host.Description.WithMemoryPressure(_memory.Pressure);
 
     public void Greeted(SessionSettings settings)
     {
@@ -41,7 +48,7 @@ internal sealed class AgentSessions
         _agent.SaveSoon();
         (_isGreeted, _version, _missedPings) = (true, 0, 0);
         _outbox.Restart();
-        Say(new AgentHello { Description = _agent.Host.Description });
+        Say(new AgentHello { Description = Description });
         SpeakSoon();
         Beat(_link!);
     }
@@ -124,6 +131,17 @@ internal sealed class AgentSessions
         }
         Say(new AgentHeartbeat());
         Beat(link);
+    });
+
+    private void Sample() => _agent.After(SimulatedUsage.Period, () =>
+    {
+        var (report, before) = (_cluster.Usage.ReportOf(_agent.Host), _memory.Pressure);
+        var shortage = _memory.Observe(Host.Memory, Host.Memory - (long)report.Host!.Memory, _agent.Host.Clock.GetElapsedTime(0));
+        if (_isGreeted && _memory.Pressure != before)
+            Say(new AgentDescription { Description = Description });
+        if (_isGreeted)
+            Say(report with { MemoryShortage = shortage });
+        Sample();
     });
 
     private void Say(AgentMessage message) => _link!.ToManager(session => session.Hear(message));

@@ -12,13 +12,16 @@ internal static class ClusterSimulation
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2);
 
     /// <returns>what was found, with the last events; null when no rule was broken</returns>
-    public static string? Failure(int seed) => Run(seed, isTraced: false) is null ? null : Run(seed, isTraced: true);
+    /// <param name="scenario">adds loads, controllers and rules before the cluster begins; called again to trace a failure</param>
+    public static string? Failure(int seed, Action<SimulatedCluster>? scenario = null) =>
+        Run(seed, scenario, isTraced: false) is null ? null : Run(seed, scenario, isTraced: true);
 
-    private static string? Run(int seed, bool isTraced)
+    private static string? Run(int seed, Action<SimulatedCluster>? scenario, bool isTraced)
     {
         var cluster = new SimulatedCluster(seed, isTraced);
         try
         {
+            scenario?.Invoke(cluster);
             cluster.Begin();
             RunFor(cluster, TimeSpan.FromSeconds(cluster.Random.Next(60, 400)));
             cluster.Heal();

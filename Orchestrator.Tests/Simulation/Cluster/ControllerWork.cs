@@ -47,7 +47,7 @@ internal sealed class ControllerWork
         _decided = _agenda.TakeDue(now);
         _refused.Clear();
         foreach (var key in _decided)
-            foreach (var part in _agenda.Decide(new ReconcileContext(_office.State, _office.Now, _cluster.Ids), key, now))
+            foreach (var part in _agenda.Decide(new(_office.State, _office.Now, _cluster.Ids) { Usage = _office.Usage }, key, now))
             {
                 _unanswered++;
                 _office.Propose(part, applied => Answered(key, applied));

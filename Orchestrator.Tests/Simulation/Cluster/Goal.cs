@@ -19,7 +19,7 @@ internal static class Goal
             ?? state.Services.Values.Select(service => Missing(state, service)).FirstOrDefault(text => text is not null)
             ?? state.Tasks.Values.Where(task => task.Desired > TaskState.Complete && !task.Status.State.IsTerminal())
                 .Select(task => $"{task.Id} is to stop and is {task.Status.State}").FirstOrDefault()
-            ?? Difference(cluster, state);
+            ?? Difference(cluster, state) ?? cluster.Goals.Select(goal => goal()).FirstOrDefault(text => text is not null);
     }
 
     private static string? Missing(StateSnapshot state, Service service)

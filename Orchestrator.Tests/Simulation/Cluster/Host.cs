@@ -33,6 +33,7 @@ internal sealed class Host
         Hostname = Id.Value,
         Platform = new Platform { Os = "linux", Architecture = "x86_64" },
         Resources = new NodeResources { NanoCpus = 8_000_000_000, MemoryBytes = Memory },
+        Abilities = _cluster.Usage.IsEnabled ? AgentAbilities.UsageReports : AgentAbilities.None,
     };
 
     /// <summary>Bytes.</summary>

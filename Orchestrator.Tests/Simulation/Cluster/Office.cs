@@ -2,6 +2,7 @@ using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Tests.Simulation.Cluster;
 
@@ -10,6 +11,7 @@ internal sealed class Office
 {
     private readonly SimulatedCluster _cluster;
     private readonly ImmutableArray<ControllerWork> _controllers;
+    private readonly UsageAggregator _aggregator;
 
     public Office(SimulatedCluster cluster, Manager manager, ulong term)
     {
@@ -19,9 +21,12 @@ internal sealed class Office
         IController[] controllers =
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(), new VolumeController(),
-            new RebalancingController(),
+            new RebalancingController(), .. cluster.MoreControllers.Select(create => create()),
         ];
         _controllers = [.. controllers.Select(controller => new ControllerWork(cluster, this, controller))];
+        _aggregator = new UsageAggregator(State);
+        if (cluster.Usage.IsEnabled)
+            PublishUsage();
     }
 
     public Manager Manager { get; }
@@ -35,6 +40,13 @@ internal sealed class Office
     public DateTimeOffset Now => Manager.Clock.GetUtcNow();
 
     public Sessions Sessions { get; }
+
+    public UsageSnapshot Usage { get; private set; } = UsageSnapshot.Empty;
+
+    private TimeSpan Elapsed => Manager.Clock.GetElapsedTime(0);
+
+    public void AddUsage(NodeId node, UsageReport report) =>
+        _aggregator.Add(new(node, UsageValidation.Check(report, node, State), Now, Elapsed));
 
     /// <summary>The state may have changed.</summary>
     public void Look()
@@ -65,6 +77,12 @@ internal sealed class Office
                 if (!IsOver)
                     action();
             });
+    });
+
+    private void PublishUsage() => After(TimeSpan.FromSeconds(1), () =>
+    {
+        Usage = _aggregator.Snapshot(State, Now, Elapsed);
+        PublishUsage();
     });
 
     /// <summary>Changes one node's row, and decides again when someone else was faster.</summary>

@@ -59,6 +59,8 @@ internal sealed class Rules(SimulatedCluster cluster)
             return;
         var before = State;
         State = change.Snapshot;
+        foreach (var observer in cluster.Observers)
+            observer(before, State);
         foreach (var key in change.Keys ?? AllKeys(before).Union(AllKeys(State)))
             if (key.Table == Table.Tasks)
                 Check(before, before.Tasks.GetValueOrDefault(key.Key), State.Tasks.GetValueOrDefault(key.Key));

@@ -35,9 +35,11 @@ internal sealed class Session
         _office.Sessions.Touch(Node);
         if (message is AgentStatusReport report)
             _office.Sessions.Reports.Add(this, report);
-        if (message is not AgentHello hello)
+        if (message is UsageReport usage)
+            _office.AddUsage(Node, usage);
+        if (((message as AgentHello)?.Description ?? (message as AgentDescription)?.Description) is not { } description)
             return;
-        _description = hello.Description;
+        (_description, _written) = (description, null);
         LookSoon();
     }
 
@@ -70,6 +72,7 @@ internal sealed class Session
             return;
         }
         _isWriting = true;
+        var described = _description;
         _office.ChangeNode(
             Node, node => NodeChanges.Connected(node, _description!, $"{Node}", _office.Now, _office.State), isWritten =>
             {
@@ -78,7 +81,10 @@ internal sealed class Session
                     SendAssignments();
                 else
                     Close();
-                _written = _office.State.Node(Node);
+                if (ReferenceEquals(described, _description))
+                    _written = _office.State.Node(Node);
+                else
+                    LookSoon();
             });
     }
 

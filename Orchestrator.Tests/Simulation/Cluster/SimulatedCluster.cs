@@ -1,6 +1,8 @@
 using System.Globalization;
 using Orchestrator.Consensus.Core;
+using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
+using Orchestrator.Store;
 using Orchestrator.Tests.Simulation.Consensus;
 
 namespace Orchestrator.Tests.Simulation.Cluster;
@@ -21,6 +23,7 @@ internal sealed class SimulatedCluster : IApplication
     public SimulatedCluster(int seed, bool isTraced)
     {
         Rules = new Rules(this);
+        Usage = new SimulatedUsage(this);
         _ = new World(seed, seed % 3 == 0 ? 5 : 3, isTraced: false, world =>
         {
             _world = world;
@@ -49,6 +52,17 @@ internal sealed class SimulatedCluster : IApplication
     public People People { get; }
 
     public Mishaps Mishaps { get; }
+
+    public SimulatedUsage Usage { get; }
+
+    /// <summary>A scenario's further controllers; each leader creates its own.</summary>
+    public List<Func<IController>> MoreControllers { get; } = [];
+
+    /// <summary>A scenario's invariants, called with the states before and after each committed entry.</summary>
+    public List<Action<StateSnapshot, StateSnapshot>> Observers { get; } = [];
+
+    /// <summary>What a scenario still misses after the healing; null if nothing.</summary>
+    public List<Func<string?>> Goals { get; } = [];
 
     public IEnumerable<string> ManagerAddresses => World.Members.Select(member => Manager.AddressOf(member.Id));
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Agents.Sampling;
 using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -21,6 +22,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
 
     /// <summary>Number of the last set of networks that was taken; 0: the manager has not sent any.</summary>
     private ulong _networks;
+
+    /// <summary>By the settings of this session: the roster's may be those of another leader.</summary>
+    private volatile bool _acceptsUsage;
 
     /// <summary>In which the manager leads; completes when it has greeted, and never when it does not say it.</summary>
     public Task<ulong> Term => _term.Task;
@@ -144,6 +148,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private void Take(SessionSettings settings)
     {
         Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "the heartbeat period is positive");
+        _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
         context.Roster.Learn(settings);
         context.SettingsChanged();
         if (settings.HeartbeatPeriod < ping)
@@ -183,6 +188,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         var said = context.Monitor.Current;
         var inForce = 0UL;
+        var usage = context.Usage.Latest;
         var hello = new AgentHello
         {
             Description = said, Files = agent.Files.Sent, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
@@ -213,6 +219,11 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 context.Lease.Asked(question.Number);
                 await SayAsync(stream, question, ct);
             }
+            if (_acceptsUsage && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
+            {
+                usage = sampled;
+                await SayAsync(stream, sampled, ct);
+            }
             var due = context.Roster.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(beat);
             if (due <= TimeSpan.Zero)
             {
@@ -242,6 +253,8 @@ internal sealed record AgentSessionContext(
     public required VolumeAgent Volumes { get; init; }
 
     public required StreamServer Streams { get; init; }
+
+    public required UsageSampler Usage { get; init; }
 
     /// <summary><see cref="ManagerRoster.Settings"/> is new.</summary>
     public required Action SettingsChanged { get; init; }

@@ -35,6 +35,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
             ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
                 .Concat(VolumeDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
                 .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
+                .Concat(MemoryDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))
             : [];
         var ofNodes = context.Manager is { Store.Current: var current } manager

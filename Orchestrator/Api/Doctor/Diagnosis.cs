@@ -28,6 +28,7 @@ public static class Diagnosis
         .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],
         OfEngine(facts.Engine),
         .. DiskDiagnosis.Of("this node", facts.Engine.DiskFull),
+        .. MemoryDiagnosis.Of("this node", facts.Engine.MemoryPressure),
         .. OfKernel(facts),
         .. facts.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
     ];

@@ -51,6 +51,9 @@ public sealed record EngineFacts
     /// <summary>Why the node's disk counts as full; empty if it does not.</summary>
     public string DiskFull { get; init; } = "";
 
+    /// <summary>Why the node is under memory pressure; empty if it is not.</summary>
+    public string MemoryPressure { get; init; } = "";
+
     /// <summary>1 or 2; 0 when there are no control groups.</summary>
     public int CgroupVersion { get; init; }
 

@@ -37,6 +37,8 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         { Description.RuntimeError: { Length: > 0 } error } => error,
         _ => node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason)
             ? $"the disk is full, so the node takes no new tasks: {reason}"
+            : MemoryPressure.Of(node) is { } pressure
+            ? $"the node is under memory pressure and takes no new tasks: {pressure}"
             : "",
     };
 

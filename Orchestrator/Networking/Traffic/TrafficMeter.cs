@@ -19,6 +19,8 @@ public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposa
     private readonly TrafficLedger _ledger = new(
         skipsFirst: Directory.Exists(directory) && Directory.GetFiles(directory, ProxyFiles.SocketPattern).Length > 0);
 
+    internal RequestMeter Rates { get; } = new(directory, time);
+
     /// <returns>null without a proxy, or if it does not respond</returns>
     public Task<TrafficTotals?> ReadTotalsAsync(CancellationToken ct) => ReadAsync(_ledger.Totals, _ => null, ct);
 

@@ -71,7 +71,8 @@ internal static class DrainMoves
         !node.IsReady && (now - node.Status.Since).Duration() < limit;
 
     /// <summary>Nodes with enough disk space and the fewest volumes come first.</summary>
-    private static IEnumerable<Node> TargetsOf(StateSnapshot state) => state.Nodes.Values.Where(node => node.TakesTasks)
+    private static IEnumerable<Node> TargetsOf(StateSnapshot state) => state.Nodes.Values
+        .Where(node => node.TakesTasks && MemoryPressure.Of(node) is null)
         .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
         .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))
         .ThenBy(node => state.UsageOf(node.Id).Tasks);

@@ -1,0 +1,34 @@
+using Orchestrator.Model.Words;
+
+namespace Orchestrator.Model;
+
+/// <summary>How memory pressure and its evictions appear in the stored state.</summary>
+public static class MemoryPressure
+{
+    /// <summary>The start of the <see cref="Eviction.Reason"/>, which identifies these evictions.</summary>
+    public const string EvictionPrefix = "evicted under memory pressure";
+
+    /// <returns>the reason, or null without pressure</returns>
+    public static string? Of(Node node) => node.Description.EngineLabels.GetValueOrDefault(MemoryLabels.Pressure);
+
+    /// <param name="reason">empty without pressure</param>
+    public static NodeDescription WithMemoryPressure(this NodeDescription description, string reason) =>
+        description with
+        {
+            EngineLabels = reason.Length == 0
+                ? description.EngineLabels.Remove(MemoryLabels.Pressure)
+                : description.EngineLabels.SetItem(MemoryLabels.Pressure, reason),
+        };
+
+    public static bool EvictsTasks(ClusterSpec? cluster) =>
+        cluster?.Labels.GetValueOrDefault(MemoryLabels.Eviction) == "true";
+
+    public static bool HasEvicted(ServiceTask? task) =>
+        task?.Eviction?.Reason.StartsWith(EvictionPrefix, StringComparison.Ordinal) == true;
+
+    /// <returns>null if the labels are valid</returns>
+    public static string? ProblemOf(ClusterSpec cluster) =>
+        cluster.Labels.GetValueOrDefault(MemoryLabels.Eviction) is null or "true" or "false"
+            ? null
+            : $"label {MemoryLabels.Eviction}: must be true or false";
+}

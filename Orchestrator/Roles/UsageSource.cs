@@ -1,0 +1,13 @@
+using Orchestrator.Api;
+using Orchestrator.Dispatching;
+using Orchestrator.Utilization;
+
+namespace Orchestrator.Roles;
+
+/// <summary>Gives the API the leader's usage snapshot.</summary>
+/// <param name="leading">null unless this manager is the leader</param>
+internal sealed class UsageSource(Func<Dispatcher?> leading, UsageRelay relay) : IUsageSource
+{
+    public Task<UsageSnapshot> ReadAsync(CancellationToken ct) =>
+        leading() is { } dispatcher ? Task.FromResult(dispatcher.Usage) : relay.ReadAsync(ct);
+}
