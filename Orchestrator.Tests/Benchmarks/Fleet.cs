@@ -24,11 +24,11 @@ internal sealed class Fleet : IAsyncDisposable
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
 
-    private readonly RaftGroupHost _group;
+    private readonly List<DaemonProcess> _managers;
     private readonly Process _guard;
 
-    private Fleet(RaftGroupHost group, Process guard, DaemonProcess leader, SimulatedNodes nodes) =>
-        (_group, _guard, Leader, Nodes) = (group, guard, leader, nodes);
+    private Fleet(List<DaemonProcess> managers, Process guard, DaemonProcess leader, SimulatedNodes nodes) =>
+        (_managers, _guard, Leader, Nodes) = (managers, guard, leader, nodes);
 
     public DaemonProcess Leader { get; }
 
@@ -36,24 +36,31 @@ internal sealed class Fleet : IAsyncDisposable
 
     public static async Task<Fleet> StartAsync(int nodes, CancellationToken ct)
     {
-        // The manager here makes the nodes' certificates, and is none any more before anything is measured.
-        var group = await RaftGroupHost.StartAsync(Managers);
-        var guard = Guard(group.Daemons);
+        // No manager runs in this process: it would raise the log format beyond that of an older SWARMNET_BINARY.
+        var managers = new List<DaemonProcess>();
+        Process? guard = null;
         try
         {
-            var joined = await SimulatedNodes.JoinAsync(group, nodes, knowsNetworks: false);
-            await group.LeaveAsync();
-            var leader = await LeaderAsync(group);
+            while (managers.Count < Managers)
+                managers.Add(await DaemonProcess.StartAsync(
+                    new DaemonSetup { Hostname = $"m{managers.Count + 1}", MoreArguments = ["--ui-addr", "127.0.0.1:0"] }));
+            guard = Guard(managers);
+            var first = await managers[0].InitAsync(spec: []);
+            var tokens = (await managers[0].Api.ReadAsync("/swarm"))["JoinTokens"]!;
+            foreach (var manager in managers.Skip(1))
+                (await manager.SwarmnetAsync("join", "--token", (string)tokens["Manager"]!, first)).Succeeded();
+            var joined = await SimulatedNodes.JoinAsync(first, (string)tokens["Worker"]!, nodes, ct);
+            var leader = await LeaderAsync(managers[0]);
             Say($"three managers; {nodes} nodes open their sessions");
             return new Fleet(
-                group,
+                managers,
                 guard,
-                group.Daemons.Single(daemon => daemon.Hostname == (string?)leader["Description"]!["Hostname"]),
+                managers.Single(daemon => daemon.Hostname == (string?)leader["Description"]!["Hostname"]),
                 await SimulatedNodes.ConnectAsync(joined, (string)leader["ManagerStatus"]!["Addr"]!, ct));
         }
         catch
         {
-            await EndAsync(group, guard);
+            await EndAsync(managers, guard);
             throw;
         }
     }
@@ -71,7 +78,7 @@ internal sealed class Fleet : IAsyncDisposable
     public ImmutableArray<double> Megabytes() =>
     [
         DaemonBenchmark.Megabytes(Leader.Pid),
-        .. _group.Daemons.Where(daemon => daemon != Leader).Select(daemon => DaemonBenchmark.Megabytes(daemon.Pid)),
+        .. _managers.Where(daemon => daemon != Leader).Select(daemon => DaemonBenchmark.Megabytes(daemon.Pid)),
     ];
 
     /// <summary>That the leader's process has had of a processor.</summary>
@@ -115,7 +122,7 @@ internal sealed class Fleet : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Nodes.DisposeAsync();
-        await EndAsync(_group, _guard);
+        await EndAsync(_managers, _guard);
     }
 
     /// <summary>A measurement that runs for minutes is ended by force now and then: its managers are not to stay.</summary>
@@ -125,19 +132,20 @@ internal sealed class Fleet : IAsyncDisposable
         .. managers.Select(manager => $"{manager.Pid}:{manager.Scratch}"),
     ]);
 
-    private static async Task EndAsync(RaftGroupHost group, Process guard)
+    private static async Task EndAsync(List<DaemonProcess> managers, Process? guard)
     {
-        guard.Kill(entireProcessTree: true);
-        guard.Dispose();
-        await group.DisposeAsync();
+        guard?.Kill(entireProcessTree: true);
+        guard?.Dispose();
+        foreach (var manager in managers)
+            await manager.DisposeAsync();
     }
 
     /// <summary>Once the managers are as many as they are to be.</summary>
-    private static async Task<JsonNode> LeaderAsync(RaftGroupHost group)
+    private static async Task<JsonNode> LeaderAsync(DaemonProcess manager)
     {
         var url = $"/nodes?filters={Uri.EscapeDataString("""{"role":["manager"]}""")}";
         var managers = await Eventually.Get("three managers, one of which leads",
-            async () => (await group.Daemons[0].Api.ReadAsync(url)).AsArray(),
+            async () => (await manager.Api.ReadAsync(url)).AsArray(),
             nodes => nodes.Count == Managers && nodes.Any(IsLeader));
         return managers.Single(IsLeader)!;
     }

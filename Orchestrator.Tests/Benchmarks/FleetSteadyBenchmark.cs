@@ -24,7 +24,7 @@ internal sealed class FleetSteadyBenchmark
     private static readonly TimeSpan Settle = BenchmarkSize.Seconds(5);
     private static readonly TimeSpan Turn = BenchmarkSize.Seconds(20);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(8);
 
     [Test]
     public async Task Steady_load_news_and_an_update()

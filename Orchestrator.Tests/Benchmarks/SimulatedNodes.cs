@@ -1,3 +1,4 @@
+using Orchestrator.Agents.Joining;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
@@ -10,6 +11,7 @@ internal sealed class SimulatedNodes : IAsyncDisposable
 {
     private const int AtOnce = 8;
     private const int RowsAtOnce = 500;
+    private const int JoinAttempts = 40;
 
     private readonly List<SimulatedAgent> _agents = [];
 
@@ -35,18 +37,37 @@ internal sealed class SimulatedNodes : IAsyncDisposable
         {
             Id = new NodeId(IdSource.Secure.Next()),
             Meta = ObjectMeta.New(now),
-            Description = new NodeDescription
-            {
-                Hostname = $"simulated{number}", Runtime = "docker", EngineVersion = "20.10.24",
-                Platform = new Platform { Os = "linux", Architecture = "x86_64" },
-                Resources = new NodeResources { NanoCpus = 64_000_000_000, MemoryBytes = 256L << 30 },
-                Networking = knowsNetworks ? new NodeNetworking() : null,
-            },
+            Description = Describe(number, knowsNetworks),
             Status = new NodeStatus { State = NodeState.Down, Since = now },
         }).ToArray();
         foreach (var part in joined.Chunk(RowsAtOnce))
             await group.ProposeAsync([.. part.Select(Change.Create)]);
         return [.. joined.Select(node => new SimulatedNode(node.Description, group.Issue(node.Id, NodeRole.Worker)))];
+    }
+
+    /// <summary>Joins them through the cluster port, as workers without networks.</summary>
+    public static async Task<ImmutableArray<SimulatedNode>> JoinAsync(string manager, string token, int count, CancellationToken ct)
+    {
+        Assert.That(JoinToken.TryParse(token, out var parsed, out var problem), problem);
+        var nodes = new List<SimulatedNode>();
+        foreach (var part in Enumerable.Range(0, count).Chunk(AtOnce))
+            nodes.AddRange(await Task.WhenAll(part.Select(number => JoinOneAsync(Describe(number, knowsNetworks: false)))));
+        return [.. nodes];
+
+        async Task<SimulatedNode> JoinOneAsync(NodeDescription description)
+        {
+            using var retry = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+            for (var attempt = 1; ; attempt++)
+                try
+                {
+                    return new(description, await new JoinClient(TimeProvider.System)
+                        .JoinAsync(manager, parsed!, new JoiningHost(description.Hostname, Availability.Active), ct));
+                }
+                catch (JoinException) when (attempt < JoinAttempts)
+                {
+                    await retry.WaitForNextTickAsync(ct); // the leader limits the rate of joins
+                }
+        }
     }
 
     /// <summary>Completes when all are ready.</summary>
@@ -76,6 +97,14 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     {
         await Task.WhenAll(_agents.Select(agent => agent.DisposeAsync().AsTask()));
     }
+
+    private static NodeDescription Describe(int number, bool knowsNetworks) => new()
+    {
+        Hostname = $"simulated{number}", Runtime = "docker", EngineVersion = "20.10.24",
+        Platform = new Platform { Os = "linux", Architecture = "x86_64" },
+        Resources = new NodeResources { NanoCpus = 64_000_000_000, MemoryBytes = 256L << 30 },
+        Networking = knowsNetworks ? new NodeNetworking() : null,
+    };
 
     private static async Task<SimulatedAgent> ConnectAsync(
         SimulatedNode node, string address, TimeSpan ping, Action<NetworkSet>? told, CancellationToken ct)
