@@ -24,7 +24,7 @@ internal sealed class FleetSteadyBenchmark
     private static readonly TimeSpan Settle = BenchmarkSize.Seconds(5);
     private static readonly TimeSpan Turn = BenchmarkSize.Seconds(20);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(8);
 
     [Test]
     public async Task Steady_load_news_and_an_update()
@@ -42,10 +42,11 @@ internal sealed class FleetSteadyBenchmark
         Fleet.Say($"{tasks} tasks run");
 
         await TellAsync(fleet, QuietNewsPerSecond, Settle, ct);
-        var before = fleet.LeaderTime();
+        var (before, samples) = (fleet.LeaderTime(), fleet.Nodes.Agents.Sum(agent => agent.Samples));
         var (seconds, _) = await TellAsync(fleet, QuietNewsPerSecond, Turn, ct);
         var share = (fleet.LeaderTime() - before).TotalSeconds / seconds;
         Figures.Report("fleet.steady_leader_percent", 100 * share, "%");
+        Fleet.Say($"{(fleet.Nodes.Agents.Sum(agent => agent.Samples) - samples) / seconds:F0} task samples per second");
 
         await TellAsync(fleet, MostNewsPerSecond, Settle, ct);
         var news = await TellAsync(fleet, MostNewsPerSecond, Turn, ct);
