@@ -13,31 +13,32 @@ public enum ForecastModel
 /// <param name="Error">the model's recent mean absolute error, in the metric's unit</param>
 /// <param name="NaiveError">the error of repeating the last value, over the same steps</param>
 /// <param name="Lead">the time that a new task needs to start</param>
-/// <param name="Next">starts where the history ends</param>
+/// <param name="Next">the last step of the history, and then the forecast</param>
 public sealed record Forecast(ForecastModel Model, double Error, double NaiveError, TimeSpan Lead, UsageSeries Next)
 {
     /// <summary>The best of several models is often slightly better than the naive forecast by chance.</summary>
     public const double RequiredErrorRatio = 0.95;
 
+    /// <summary>Load does not arrive at the same minute every day.</summary>
+    private static readonly TimeSpan Margin = TimeSpan.FromMinutes(2);
+
     public bool BeatsNaive => Model != ForecastModel.None && Error < RequiredErrorRatio * NaiveError;
 
-    /// <summary>
-    /// The highest value until one step after a task created now is ready. The extra step is needed because the mean
-    /// of a step hides a rise near its end.
-    /// </summary>
+    /// <summary>The highest value from now until shortly after a task created now is ready.</summary>
     /// <returns>null if the forecast does not cover that time</returns>
     public double? PeakAt(DateTimeOffset now)
     {
-        var first = (now - Next.Start).Ticks / Next.Step.Ticks;
-        var last = ((now + Lead - Next.Start).Ticks / Next.Step.Ticks) + 1;
-        if (now < Next.Start || last >= Next.Values.Length)
+        var (from, until) = ((now - Next.Start) / Next.Step, (now + Lead + Margin - Next.Start) / Next.Step);
+        if (from < 1 || until + 1 >= Next.Values.Length)
             return null;
-        double? peak = null;
-        for (var step = (int)first; step <= last; step++)
-        {
-            if (float.IsFinite(Next.Values[step]))
-                peak = Math.Max(peak ?? 0, Next.Values[step]);
-        }
-        return peak;
+        var (values, last) = (Next.Values, (int)until);
+        var peak = float.NaN;
+        for (var step = (int)from; step <= last; step++)
+            peak = float.MaxNumber(peak, values[step]);
+        // A mean between those of its neighbours can hide a jump, and then shows how early in the step it happens.
+        var (before, after) = (values[last - 1], values[last + 1]);
+        if (after > before && until - last >= (after - values[last]) / (after - before))
+            peak = float.MaxNumber(peak, after);
+        return float.IsFinite(peak) ? peak : null;
     }
 }

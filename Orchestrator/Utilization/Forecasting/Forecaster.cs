@@ -37,7 +37,7 @@ public static class Forecaster
         for (var step = 0; step < values.Length; step++)
             values[step] = history.Values[step] is >= 0 and <= float.MaxValue ? history.Values[step] : float.NaN;
         var horizon = (int)(lead.Ticks / Step.Ticks) + 2;
-        var next = new UsageSeries(history.Start + (Step * values.Length), Step, []);
+        var next = new UsageSeries(history.Start + (Step * (values.Length - 1)), Step, []);
         var test = new BackTest(values, horizon);
         if (test.Steps < MinTestedSteps)
             return new(ForecastModel.None, 0, 0, lead, next);
@@ -49,7 +49,10 @@ public static class Forecaster
         var last = values.Length - 1;
         return new(best.Candidate.Model, best.Error, test.ErrorOf((origin, _) => values[origin]), lead, next with
         {
-            Values = [.. Enumerable.Range(values.Length, ahead).Select(step => best.Candidate.Predict(last, step))],
+            Values =
+            [
+                values[last], .. Enumerable.Range(last + 1, ahead).Select(step => best.Candidate.Predict(last, step)),
+            ],
         });
     }
 
