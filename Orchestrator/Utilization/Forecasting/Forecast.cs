@@ -20,15 +20,19 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
     public const double RequiredErrorRatio = 0.95;
 
     /// <summary>Load does not arrive at the same minute every day.</summary>
-    private static readonly TimeSpan Margin = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(90);
 
     public bool BeatsNaive => Model != ForecastModel.None && Error < RequiredErrorRatio * NaiveError;
 
-    /// <summary>The highest value from now until shortly after a task created now is ready.</summary>
+    /// <summary>
+    /// The highest value until shortly after a task created now is ready. The present is left to the measurements, so
+    /// that the forecast does not delay scaling down.
+    /// </summary>
     /// <returns>null if the forecast does not cover that time</returns>
     public double? PeakAt(DateTimeOffset now)
     {
-        var (from, until) = ((now - Next.Start) / Next.Step, (now + Lead + Margin - Next.Start) / Next.Step);
+        var from = (now + Margin - Next.Start) / Next.Step;
+        var until = from + (Lead / Next.Step);
         if (from < 1 || until + 1 >= Next.Values.Length)
             return null;
         var (values, last) = (Next.Values, (int)until);
