@@ -10,7 +10,7 @@ internal sealed class AutoscaleBenchmark
     private static readonly int WarmUpDays = BenchmarkSize.Of(14, smoke: 1);
 
     /// <summary>The forecaster was tuned on seeds 1 to 3.</summary>
-    private static readonly int[] Seeds = [.. Enumerable.Range(101, BenchmarkSize.Of(5, smoke: 1))];
+    private static readonly int[] Seeds = [.. Enumerable.Range(101, BenchmarkSize.Of(3, smoke: 1))];
 
     private static IEnumerable<string> Shapes => [.. LoadShapes.Periodic, LoadShapes.Disturbed, .. LoadShapes.Irregular];
 

@@ -3,38 +3,35 @@ using Orchestrator.Model.Options;
 
 namespace Orchestrator.Utilization.Forecasting;
 
-public sealed record MetricForecast(AutoscaleMetric Metric, Forecast Forecast);
-
 /// <summary>The forecasts of one autoscaled service, and the replicas that they call for.</summary>
-public sealed record ServiceForecast(TimeSpan StartTime, ImmutableArray<MetricForecast> Metrics)
+public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
 {
-    /// <summary>Assumed until a task of the service has been seen to start.</summary>
-    public static readonly TimeSpan DefaultStartTime = TimeSpan.FromMinutes(1);
-
     /// <summary>Per second. Fewer predicted requests neither wake a service nor keep it awake.</summary>
     private const double WakingRequests = 1.0 / 60;
+
+    /// <summary>The history receives the last samples of a step a little after its end.</summary>
+    private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(15);
+
+    /// <summary>The end of the history that <see cref="Fit"/> reads. Its result changes only with this time.</summary>
+    public static DateTimeOffset HistoryEnd(DateTimeOffset now)
+    {
+        var recorded = now - RecordingDelay;
+        return recorded.AddTicks(-(recorded.UtcTicks % Forecaster.Step.Ticks));
+    }
 
     public static ServiceForecast Fit(
         IUsageHistory history, ServiceId service, AutoscalePolicy policy, TimeSpan startTime, DateTimeOffset now)
     {
-        var until = now.AddTicks(-(now.UtcTicks % Forecaster.Step.Ticks));
+        var until = HistoryEnd(now);
         var metrics = policy.Targets.Where(target => !target.IsQuery).Select(target => target.Metric);
         if (policy.Min == 0)
             metrics = metrics.Append(AutoscaleMetric.Requests);
-        return new(startTime, [.. metrics.Distinct().Select(metric => new MetricForecast(metric, Forecaster.Fit(
-            history.Read(service, StoredAs(metric), until - Forecaster.History, until, Forecaster.Step), startTime)))]);
-    }
-
-    /// <summary>
-    /// The median time from the creation of a task to its readiness. Replacements are left out, because they first wait
-    /// for a restart delay or for their predecessor.
-    /// </summary>
-    /// <returns>null if no such task has started</returns>
-    public static TimeSpan? StartTimeOf(IEnumerable<ServiceTask> tasks)
-    {
-        var times = tasks.Where(task => task is { RunningSince: not null, Restart: null })
-            .Select(task => task.RunningSince!.Value - task.Meta.CreatedAt).Order().ToArray();
-        return times.Length > 0 ? times[times.Length / 2] : null;
+        return new(
+        [
+            .. from metric in metrics.Distinct()
+               let series = history.Read(service, StoredAs(metric), until - Forecaster.History, until, Forecaster.Step)
+               select new MetricForecast(metric, Forecaster.Fit(series, startTime)),
+        ]);
     }
 
     /// <returns>0 if no forecast is in use</returns>
