@@ -4,4 +4,7 @@ public static class ManifestLabels
 {
     /// <summary><c>Kind/name</c> of the object that a service, service name, secret or config comes from.</summary>
     public const string Origin = "com.swarmnet.manifest";
+
+    /// <summary>The name of the HorizontalPodAutoscaler that a service's autoscaling comes from.</summary>
+    public const string Autoscaler = "com.swarmnet.manifest.autoscaler";
 }

@@ -67,7 +67,7 @@ public static class ManifestPlanner
                 return false;
             case { Support: FieldSupport.Warned } rule:
                 root.Skip($"has no effect: {rule.Note}");
-                return one.Kind == "HorizontalPodAutoscaler";
+                return false;
             case var rule when !rule.Versions.Contains(version):
                 root["apiVersion"].Error($"{Shown.Short(version)} is not supported: use {rule.Versions[0]}");
                 return false;

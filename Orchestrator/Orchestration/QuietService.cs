@@ -20,7 +20,7 @@ internal static class QuietService
             || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true })
             return false;
         var tasks = state.TasksOf(service.Id);
-        var replicas = service.Spec.Mode.Replicas;
+        var replicas = state.ReplicasOf(service);
         if ((ulong)tasks.Count < replicas)
             return false;
         var (kept, wanted, count) = (new int[replicas], new bool[replicas], 0UL);

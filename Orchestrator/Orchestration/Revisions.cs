@@ -20,15 +20,19 @@ internal static class Revisions
     private const int Kept = 10;
 
     /// <summary>A new service, with its first revision.</summary>
-    public static ImmutableArray<Change> First(StateSnapshot state, Service service) =>
-    [
-        Change.Create(service with { Job = JobRuns.First(service) }),
-        Change.Create(new ServiceRevision
-        {
-            ServiceId = service.Id, Meta = service.Meta, Number = service.Revision, Spec = service.Spec,
-        }),
-        .. NamedBy(state, service.Spec),
-    ];
+    public static ImmutableArray<Change> First(StateSnapshot state, Service service)
+    {
+        service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
+        return
+        [
+            Change.Create(service with { Job = JobRuns.First(service) }),
+            Change.Create(new ServiceRevision
+            {
+                ServiceId = service.Id, Meta = service.Meta, Number = service.Revision, Spec = service.Spec,
+            }),
+            .. NamedBy(state, service.Spec),
+        ];
+    }
 
     /// <summary>The service as it is wanted from now on, as its next revision.</summary>
     /// <param name="next">made from <paramref name="old"/>: another spec, and what belongs to that</param>
@@ -37,6 +41,10 @@ internal static class Revisions
     public static IEnumerable<Change> Next(
         StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now)
     {
+        next = next with
+        {
+            Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, begins == UpdateState.RollbackStarted),
+        };
         var revision = new ServiceRevision
         {
             ServiceId = old.Id, Meta = ObjectMeta.New(now), Number = old.Revision + 1, Spec = next.Spec,

@@ -1,5 +1,6 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
 
@@ -13,7 +14,7 @@ internal static class Scaling
 
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
     {
-        var replicas = (int)Math.Min(service.Spec.Mode.Replicas, int.MaxValue);
+        var replicas = (int)Math.Min(plan.State.ReplicasOf(service), int.MaxValue);
         if (IsEven(plan.Wanted, replicas))
             return;
         KeepOneInEach(plan, progress);

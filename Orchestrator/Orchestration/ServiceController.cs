@@ -10,7 +10,8 @@ public sealed class ServiceController : IController
 
     public string Name => "services";
 
-    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
+    public TableSet Watches { get; } =
+        new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Autoscalers);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -29,7 +30,7 @@ public sealed class ServiceController : IController
     private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
         key.Table switch
     {
-        Table.Services => [key.Key, .. WaitingFor(new ServiceId(key.Key), now, before)],
+        Table.Services or Table.Autoscalers => [key.Key, .. WaitingFor(new ServiceId(key.Key), now, before)],
         Table.Tasks => Affected(now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id
             ? [id.Value, .. WaitingFor(id, now, before), .. LeavingAfter(key.Key, now, before)]
             : [],

@@ -55,7 +55,7 @@ internal static class UpdateGate
             return JobOutcome.Failed;
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
         if (wanted.Count == 0)
-            return service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
+            return service.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(service) == 0
                 ? JobOutcome.Complete
                 : JobOutcome.Open;
         var current = wanted.FindAll(new UpToDate(state, service).Is);

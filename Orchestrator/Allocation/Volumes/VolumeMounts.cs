@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
 using Orchestrator.Primitives.Templates;
 using Orchestrator.Store;
@@ -54,7 +55,7 @@ internal static class VolumeMounts
 
     /// <summary>Several tasks of the service mount this same name at a time.</summary>
     public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>
-        spec.Mode.IsPerNode || (spec.Mode.AtOnce > 1 && !IsPerSlot(mount));
+        spec.Mode.IsPerNode || (AutoscaleOptions.MostAtOnce(spec) > 1 && !IsPerSlot(mount));
 
     /// <summary>The task's entry in <see cref="Volume.Slots"/>; null for a task of a global service.</summary>
     public static string? SlotOf(StateSnapshot state, ServiceTask task) =>

@@ -7,6 +7,9 @@ public sealed record FeaturesDto
 {
     /// <summary>Init containers, sidecars, their selection, scratch volumes, and secrets as variables.</summary>
     public bool Pods { get; set; }
+
+    /// <summary>The newest log format that the daemon knows; 0 before format 15.</summary>
+    public int Format { get; set; }
 }
 
 [JsonSerializable(typeof(FeaturesDto))]

@@ -30,7 +30,8 @@ internal static class WatchMapper
         ServiceTask[] tasks = [.. Found(keys, Table.Tasks, state.Tasks.GetValueOrDefault)];
         Node[] changed = [.. Found(keys, Table.Nodes, state.Nodes.GetValueOrDefault)];
         // Its status counts its tasks, and those on lost nodes do not count.
-        var services = keys.Where(key => key.Table == Table.Services).Select(key => new ServiceId(key.Key))
+        var services = keys.Where(key => key.Table is Table.Services or Table.Autoscalers)
+            .Select(key => new ServiceId(key.Key))
             .Concat(tasks.Select(task => task.ServiceId))
             .Concat(Found(keys, Table.Tasks, before.Tasks.GetValueOrDefault).Select(task => task.ServiceId))
             .Concat(changed.SelectMany(node => state.TasksOn(node.Id).Values).Select(task => task.ServiceId))

@@ -7,6 +7,7 @@ using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Info;
 
@@ -23,8 +24,8 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         routes.MapGet("/swarmnet/v1/features", FeaturesAsync).Requires(Verb.Read, "api");
     }
 
-    private static Task FeaturesAsync(HttpContext http) =>
-        Respond.JsonAsync(http, new FeaturesDto { Pods = true }, FeatureJson.Wire.FeaturesDto);
+    private static Task FeaturesAsync(HttpContext http) => Respond.JsonAsync(
+        http, new FeaturesDto { Pods = true, Format = Transaction.CurrentFormat }, FeatureJson.Wire.FeaturesDto);
 
     private async Task PingAsync(HttpContext http)
     {

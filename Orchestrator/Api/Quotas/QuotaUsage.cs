@@ -22,14 +22,17 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
         return services.Aggregate(default(QuotaUsage), (sum, service) => sum + Of(state, service));
     }
 
+    public static QuotaUsage Of(StateSnapshot state, Service service) => Of(
+        state, service,
+        service.Spec.Mode.IsPerNode ? (ulong)state.Nodes.Count : state.ScaledSpecOf(service).Mode.AtOnce);
+
     /// <summary>
     /// Each task counts with the highest limits among the revisions in use. A paused update to lower limits would
     /// otherwise free resources that its old tasks still have.
     /// </summary>
-    public static QuotaUsage Of(StateSnapshot state, Service service)
+    public static QuotaUsage Of(StateSnapshot state, Service service, decimal tasks)
     {
         var spec = service.Spec;
-        decimal tasks = spec.Mode.IsPerNode ? (ulong)state.Nodes.Count : spec.Mode.AtOnce;
         var inUse = state.TasksOf(service.Id).Values
             .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
             .Select(task => (ulong?)task.Revision)

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
@@ -43,6 +44,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         var old = Lookups.Service(manager.State, http.RouteText("id"));
         KeptDetails.Keep(body, old.Spec);
+        AutoscaleRequests.KeepCount(body, manager.State, old);
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
         await Respond.JsonAsync(

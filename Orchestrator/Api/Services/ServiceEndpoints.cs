@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
@@ -82,6 +83,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         {
             var keepsPod = body.TaskTemplate?.Pod is null;
             KeptDetails.Keep(body, stored.Spec);
+            AutoscaleRequests.KeepCount(body, before, stored);
             var spec = ServiceSpecMapper.Read(body);
             await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
             answer.Warnings = SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before);

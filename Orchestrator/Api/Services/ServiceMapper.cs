@@ -18,7 +18,8 @@ internal static class ServiceMapper
         Version = Meta.Version(service.Meta),
         CreatedAt = service.Meta.CreatedAt,
         UpdatedAt = service.Meta.UpdatedAt,
-        Spec = ServiceSpecMapper.Write(insertDefaults ? SpecDefaults.Insert(service.Spec) : service.Spec),
+        Spec = ServiceSpecMapper.Write(
+            insertDefaults ? SpecDefaults.Insert(state.ScaledSpecOf(service)) : state.ScaledSpecOf(service)),
         PreviousSpec = Previous(state, service),
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
@@ -38,7 +39,7 @@ internal static class ServiceMapper
                 running.Add(task.Place);
             completed += task.Status.State == TaskState.Complete ? 1UL : 0;
         }
-        var mode = service.Spec.Mode;
+        var mode = state.ScaledSpecOf(service).Mode;
         return new ServiceStatusDto
         {
             RunningTasks = (ulong)running.Count,

@@ -23,6 +23,10 @@ internal static class OptionFlags
             RemoveReplacedProbe(run, probe, spec);
         foreach (var option in Declared)
             spec.Labels = Apply(run, option, spec.Labels);
+        // The query goes with the target that needed it.
+        if (run.Has(AutoscaleOptions.Policy.Flag) && !run.Has(AutoscaleOptions.Query.Flag)
+            && AutoscaleOptions.Policy.Read(spec.Labels) is not { HasQuery: true })
+            spec.Labels = With(spec.Labels, AutoscaleOptions.Query, "");
     }
 
     /// <returns>the same instance if the flag was not given</returns>

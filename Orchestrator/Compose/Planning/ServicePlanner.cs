@@ -18,6 +18,7 @@ internal static class ServicePlanner
         {
             Name = stack.Marks.NameOf(key),
             Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(options))
+                .SetItems(ServiceAutoscaling.Labels(service, deployment.Labels))
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
                 .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
             TaskTemplate = new TaskSpecDto

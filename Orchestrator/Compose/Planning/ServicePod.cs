@@ -15,7 +15,7 @@ internal static class ServicePod
     private static readonly string[] TaskKeys =
     [
         "dns", "dns_opt", "dns_search", "expose", "extra_hosts", "hostname", "logging", "networks", "pid", "platform",
-        "ports", "scale", "sysctls", "volumes_from",
+        "ports", "scale", "sysctls", "volumes_from", ServiceAutoscaling.Key,
     ];
 
     private static readonly string[] TaskDeployKeys =

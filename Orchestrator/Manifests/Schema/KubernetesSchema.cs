@@ -24,8 +24,9 @@ internal static class KubernetesSchema
         new("ResourceQuota", Translated, "the quota of the namespace", "v1"),
         new("PodDisruptionBudget", Translated, "swarmnet.max-unavailable", "policy/v1", "policy/v1beta1"),
         new("NetworkPolicy", Translated, "swarmnet.allow-from", "networking.k8s.io/v1"),
-        new("HorizontalPodAutoscaler", Warned, "there is no autoscaling; the workload runs at least minReplicas"),
-        new("VerticalPodAutoscaler", Warned, "there is no autoscaling"),
+        new("HorizontalPodAutoscaler", Translated, "swarmnet.autoscale",
+            "autoscaling/v2", "autoscaling/v1", "autoscaling/v2beta2", "autoscaling/v2beta1"),
+        new("VerticalPodAutoscaler", Warned, "swarmnet service recommend proposes requests and limits"),
         new("ServiceAccount, Role, RoleBinding, ClusterRole, ClusterRoleBinding", Warned,
             "there is no Kubernetes API for pods to call"),
         new("StorageClass", Warned, "every claim is a local volume"),
@@ -42,7 +43,7 @@ internal static class KubernetesSchema
     ];
 
     public static ImmutableArray<TypeRules> Types { get; } =
-        [.. WorkloadSchema.Types, .. PodSchema.Types, .. ResourceSchema.Types];
+        [.. WorkloadSchema.Types, .. PodSchema.Types, .. ResourceSchema.Types, .. AutoscalerSchema.Types];
 
     public static IReadOnlyDictionary<string, KindRule> KindsByName { get; } = Kinds
         .SelectMany(rule => rule.Name.Split(", ").Select(kind => KeyValuePair.Create(kind, rule)))

@@ -26,6 +26,7 @@ internal static class NamespaceTranslation
         NodePorts.Publish(set, services);
         AllowLists.Apply(set);
         DisruptionBudgets.Apply(set);
+        PodAutoscalers.Apply(set);
 
         var users = set.Workloads.Where(workload => !workload.UsesHostNetwork).Select(workload => workload.Source)
             .Concat(set.All("Service"));

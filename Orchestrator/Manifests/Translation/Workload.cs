@@ -76,6 +76,9 @@ internal sealed class Workload
     /// <summary>Of its autoscaler.</summary>
     public long? MinReplicas { get; set; }
 
+    /// <summary>The name of its autoscaler; null without one that takes effect.</summary>
+    public string? Autoscaler { get; set; }
+
     /// <returns>null if no container has a port of that name</returns>
     public long? FindPort(string text) => FindPort(text, Containers);
 
@@ -91,6 +94,8 @@ internal sealed class Workload
         foreach (var (key, annotation) in Source.Annotations.Entries)
             if (key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal))
                 Options.Set(key, annotation.Text ?? "", annotation);
+        if (Autoscaler is not null)
+            Options.Set(ManifestLabels.Autoscaler, Autoscaler, Pod);
         var task = Service.TaskTemplate!;
         task.Networks = [new NetworkAttachmentDto { Target = UsesHostNetwork ? "host" : ObjectSet.Network }];
         task.Placement = new PlacementDto
@@ -104,6 +109,12 @@ internal sealed class Workload
         Service.Labels = set.LabelsOf(Source).SetItems(Options.Labels)
             .SetItem(StackLabels.Image, task.ContainerSpec?.Image ?? "");
         Service.EndpointSpec = new EndpointSpecDto { Ports = Ports.Count > 0 ? Ports : null };
-        return new PlannedService(Source.Name, Service, Source.Root.Place) { MinReplicas = (ulong?)MinReplicas };
+        var planned = new PlannedService(Source.Name, Service, Source.Root.Place);
+        if (Autoscaler is not null || MinReplicas is null)
+            return planned;
+        // The minimum of an autoscaler without a usable metric still holds.
+        if (Service.Mode?.Replicated is { Replicas: not null } mode)
+            mode.Replicas = (ulong)Replicas;
+        return planned with { MinReplicas = (ulong)MinReplicas.Value };
     }
 }

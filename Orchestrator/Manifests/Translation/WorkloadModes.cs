@@ -17,13 +17,14 @@ internal static class WorkloadModes
             Service(workload, set);
         if (workload.SharedClaims.FirstOrDefault() is not { } claim)
             return;
+        var isShared = workload.Replicas > 1 || PodAutoscalers.Of(workload, set)?["maxReplicas"].Number > 1;
         // Otherwise each node would get a copy of the volume, with different data.
         if (workload.Source.Kind == "DaemonSet")
             workload.Pod["volumes"].Error($"the claim {claim} is on one node, so a DaemonSet cannot mount it: use "
                 + "hostPath or nfs");
-        else if (workload.Replicas > 1)
+        else if (isShared)
             workload.Affinities.Add("service==self");
-        if (workload.Replicas > 1)
+        if (isShared)
             workload.Pod["volumes"].Warn($"all replicas run on one node, because they share the claim {claim}");
         VolumeClaims.CheckSinglePod(workload, set);
     }
@@ -42,10 +43,8 @@ internal static class WorkloadModes
                 spec["selector"].Error("does not match spec.template.metadata.labels");
         }
         var replicas = kind == "Pod" ? 1 : spec["replicas"].Number;
-        workload.MinReplicas = replicas == 0 ? null : MinReplicas(workload.Source, set);
-        if (replicas < workload.MinReplicas)
-            replicas = workload.MinReplicas;
-        workload.Replicas = replicas ?? workload.MinReplicas ?? 1;
+        workload.MinReplicas = replicas == 0 ? null : PodAutoscalers.Of(workload, set)?["minReplicas"].Number;
+        workload.Replicas = replicas == 0 ? 0 : Math.Max(replicas ?? 1, workload.MinReplicas ?? 1);
         workload.Service.Mode = kind == "DaemonSet"
             ? new ServiceModeDto { Global = new() }
             : new ServiceModeDto { Replicated = new() { Replicas = (ulong?)replicas } };
@@ -56,12 +55,6 @@ internal static class WorkloadModes
         workload.Service.UpdateConfig = Update(workload);
         workload.Service.RollbackConfig = workload.Service.UpdateConfig with { };
     }
-
-    private static long? MinReplicas(KubernetesObject target, ObjectSet set) => set.All("HorizontalPodAutoscaler")
-        .Select(autoscaler => autoscaler.Spec)
-        .Where(spec => spec["scaleTargetRef"] is var to && to["kind"].Text == target.Kind
-            && to["name"].Text == target.Name)
-        .Max(spec => spec["minReplicas"].Number is { } count and <= int.MaxValue ? count : (long?)null);
 
     private static void Stateful(Workload workload)
     {

@@ -37,6 +37,9 @@ public static class AutoscaleOptions
     public static AutoscalePolicy? Of(ServiceSpec spec) =>
         spec.Mode.Kind == ModeKind.Replicated ? Policy.Of(spec) : null;
 
+    /// <summary>The most tasks that the spec asks for at the same time.</summary>
+    public static ulong MostAtOnce(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.AtOnce;
+
     /// <summary>
     /// What a percentage refers to, in cores or bytes: a task's reservation, else its limit, else one core. It is 0 for
     /// memory without either.

@@ -10,7 +10,7 @@ public static class AutoscaleSyntax
     private const int MaxRates = 8;
     private const double Mebibyte = 1024 * 1024;
 
-    private static readonly ImmutableArray<string> Keys =
+    public static ImmutableArray<string> Keys { get; } =
     [
         "min", "max", "cpu", "memory", "rps", "query", "query-value", "predict", "tolerance", "up-window", "up-rate",
         "up-select", "up-tolerance", "down-window", "down-rate", "down-select", "down-tolerance",

@@ -16,7 +16,10 @@ public static class LabelWarnings
     private static IEnumerable<string> ServiceLabels => ServiceOptions.All.Select(option => option.Label);
 
     private static IEnumerable<string> ClusterLabels =>
-        [.. LabelNames.OfCluster, ServiceOptions.Strategy.Label, ServiceOptions.VolumeFailover.Label];
+    [
+        .. LabelNames.OfCluster, ServiceOptions.Strategy.Label, ServiceOptions.VolumeFailover.Label,
+        PrometheusLabels.Url,
+    ];
 
     public static IEnumerable<string> Of(ServiceSpec spec)
     {

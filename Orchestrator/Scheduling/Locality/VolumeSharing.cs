@@ -1,5 +1,6 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Store;
 
@@ -15,7 +16,7 @@ internal sealed class VolumeSharing(StateSnapshot state)
 
     /// <summary>A service with one replica mounts it, so there must be one copy only.</summary>
     public bool HasSingleUser(string name) =>
-        _users[name].Any(service => service.Spec.Mode is { IsPerNode: false, AtOnce: 1 });
+        _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MostAtOnce(service.Spec) == 1);
 
     public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
 

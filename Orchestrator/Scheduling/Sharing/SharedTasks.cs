@@ -34,9 +34,9 @@ internal static class SharedTasks
 
         int MostSharers(Service of)
         {
-            var replicas = state.Service(request.Service)?.Spec.Mode.Replicas ?? 1;
+            var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
             var sharers = Math.Max(replicas, (ulong)own.Length + 1); // who explains asks about one more than is wanted
-            return (int)Math.Ceiling(sharers / Math.Max(1.0, of.Spec.Mode.Replicas));
+            return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(of)));
         }
     }
 

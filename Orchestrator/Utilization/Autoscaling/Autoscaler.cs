@@ -10,9 +10,6 @@ public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArra
     /// <summary>The replicas that a forecast wants now; 0 without one.</summary>
     public int Floor { get; init; }
 
-    /// <summary>The highest count that the namespace's quota allows.</summary>
-    public int Quota { get; init; } = int.MaxValue;
-
     /// <summary>Tasks are being replaced, which holds back scaling down.</summary>
     public bool IsUpdating { get; init; }
 
@@ -65,12 +62,9 @@ public sealed class Autoscaler(AutoscalePolicy policy)
             _rates.Add(_last.Now, input.Current - _last.Current);
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
-        if (decision.To > policy.Max)
-            decision = decision with { To = policy.Max, Limit = ScalingLimit.Maximum };
-        else if (decision.To < policy.Min)
-            decision = decision with { To = policy.Min, Limit = ScalingLimit.Minimum };
-        var allowed = Math.Max(input.Quota, input.Current);
-        return decision.To > allowed ? decision with { To = allowed, Limit = ScalingLimit.Quota } : decision;
+        return decision.To > policy.Max ? decision with { To = policy.Max, Limit = ScalingLimit.Maximum }
+            : decision.To < policy.Min ? decision with { To = policy.Min, Limit = ScalingLimit.Minimum }
+            : decision;
     }
 
     private ScalingDecision FromZero(ScalingInput input)

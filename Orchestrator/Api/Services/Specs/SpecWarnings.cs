@@ -1,3 +1,4 @@
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -41,6 +42,7 @@ internal static class SpecWarnings
             .Select(member => $"container {member.Name}: the stop grace period has no effect; all containers stop "
                 + "within that of the main container"));
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
+        warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;

@@ -2,6 +2,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Compose;
 using Orchestrator.Manifests;
+using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Kubectl;
@@ -153,10 +154,27 @@ internal sealed class ApplySteps
             : service.Spec;
         var raisesMinimum = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
-        if (!raisesMinimum && SpecMerge.AreSame(before.Spec, after))
+        // An autoscaler that the command names is sent in full, whatever the stored one says.
+        var basis = after.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
+            && _named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin)
+            ? WithAutoscalingOf(live.Spec, before.Spec)
+            : before.Spec;
+        if (!raisesMinimum && SpecMerge.AreSame(basis, after))
             return null;
-        var merged = SpecMerge.Onto(live.Spec, before.Spec, after);
+        var merged = SpecMerge.Onto(live.Spec, basis, after);
         return service with { Spec = raisesMinimum ? merged with { Mode = after.Mode } : merged };
+    }
+
+    private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec)
+    {
+        return spec with
+        {
+            Labels = spec.Labels!.Where(label => !IsOfAutoscaling(label.Key))
+                .Concat(source.Labels!.Where(label => IsOfAutoscaling(label.Key))).ToDictionary(),
+        };
+
+        static bool IsOfAutoscaling(string label) => label == ManifestLabels.Autoscaler
+            || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
     }
 
     private bool IsSent(ServiceNameSpecDto name) => IsNamed(name.Labels)

@@ -18,7 +18,7 @@ internal static class GetCommand
 
     public static CliCommand Build() => new(
         "get", "List workloads, pods and services with kubectl's columns. KIND is deployments, statefulsets, "
-        + "daemonsets, jobs, cronjobs, pods, services or all.", RunAsync)
+        + "daemonsets, jobs, cronjobs, pods, services, hpa or all.", RunAsync)
     {
         Examples =
         [

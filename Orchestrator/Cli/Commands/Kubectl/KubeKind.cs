@@ -21,10 +21,11 @@ internal sealed record KubeKind(string Name, string Group, string? Short = null)
     public static readonly KubeKind Claim = new("PersistentVolumeClaim", "", "pvc");
     public static readonly KubeKind PersistentVolume = new("PersistentVolume", "", "pv") { IsClusterWide = true };
     public static readonly KubeKind ResourceQuota = new("ResourceQuota", "", "quota");
+    public static readonly KubeKind Autoscaler = new("HorizontalPodAutoscaler", "autoscaling", "hpa");
 
     /// <summary>The kinds that <c>get</c> shows, in the order of <c>get all</c>.</summary>
     public static readonly ImmutableArray<KubeKind> Listed =
-        [Pod, ReplicationController, Service, DaemonSet, Deployment, ReplicaSet, StatefulSet, CronJob, Job];
+        [Pod, ReplicationController, Service, DaemonSet, Deployment, ReplicaSet, StatefulSet, Autoscaler, CronJob, Job];
 
     private const string Networking = "networking.k8s.io";
     private const string Gateways = "gateway.networking.k8s.io";
@@ -35,7 +36,7 @@ internal sealed record KubeKind(string Name, string Group, string? Short = null)
         .. Listed, Namespace, Claim, PersistentVolume, ResourceQuota,
         new("ConfigMap", "", "cm"), new("Secret", ""), new("ServiceAccount", "", "sa"), new("LimitRange", "", "limits"),
         new("Ingress", Networking, "ing"), new("NetworkPolicy", Networking, "netpol"),
-        new("PodDisruptionBudget", "policy", "pdb"), new("HorizontalPodAutoscaler", "autoscaling", "hpa"),
+        new("PodDisruptionBudget", "policy", "pdb"),
         new("Gateway", Gateways), new("HTTPRoute", Gateways), new("Role", Roles), new("RoleBinding", Roles),
         new("ClusterRole", Roles) { IsClusterWide = true }, new("ClusterRoleBinding", Roles) { IsClusterWide = true },
         new("IngressClass", Networking) { IsClusterWide = true },

@@ -1,12 +1,13 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Nodes;
+using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Commands.Tasks;
 
 namespace Orchestrator.Cli.Commands.Kubectl;
 
-/// <summary>Reads the objects of a namespace, with a fixed number of requests.</summary>
+/// <summary>Reads the objects of a namespace, with a fixed number of requests and one per autoscaler.</summary>
 internal static class KubeListing
 {
     private static readonly KeyValuePair<string, string>[] Wanted =
@@ -36,6 +37,10 @@ internal static class KubeListing
                 .ToDictionary(node => node.Id, node => node.Description.Hostname ?? node.Id, StringComparer.Ordinal);
             rows.AddRange(workloads.SelectMany(one => PodRows.Of(one, tasks[one.Service.Id], hosts)));
         }
+        if (kinds.Contains(KubeKind.Autoscaler))
+            foreach (var one in workloads.Where(one => AutoscaledService.PolicyOf(one.Service.Spec) is not null))
+                if ((await run.Api.ExplainServiceAsync(one.Service.Id, ct)).Autoscaling is { } scaling)
+                    rows.Add(AutoscalerRows.Of(one, scaling));
         if (kinds.Contains(KubeKind.Service))
             rows.AddRange(KubeServiceRows.Of(await StackState.AnyNamesAsync(run, null, ct), services));
         return

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Primitives;
 
@@ -33,6 +34,8 @@ internal static class ExplanationText
             WriteClosed(run.Out, closed);
         if (service.Domains is { } domains)
             WriteDomains(run, domains);
+        if (service.Autoscaling is { } scaling)
+            AutoscaledService.Explain(run, scaling);
     }
 
     public static void Task(Invocation run, TaskExplanationDto task)

@@ -12,15 +12,23 @@ internal static class PodClient
 
     /// <summary>Sends no request for a spec that uses no pod feature.</summary>
     public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
-        (FeatureOf(spec.TaskTemplate) ?? FlagOf(spec)) is { } feature
-            ? api.RequirePodsAsync(feature, ct)
-            : Task.CompletedTask;
+        (NewestOptionOf(spec), FeatureOf(spec.TaskTemplate)) switch
+        {
+            (null or { RequiredFormat: PodsFormat }, { } feature) => api.RequirePodsAsync(feature, ct),
+            ({ } option, _) => api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct),
+            _ => Task.CompletedTask,
+        };
 
-    public static async Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct)
+    public static Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct) =>
+        api.RequireFormatAsync(PodsFormat, feature, ct);
+
+    /// <param name="format">the log format that came with the feature, from 14 on</param>
+    public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
         try
         {
-            if ((await api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct)).Pods)
+            var features = await api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct);
+            if (Math.Max(features.Format, features.Pods ? PodsFormat : 0) >= format)
                 return;
         }
         catch (CliException e) when (e.Status is 404 or 501)
@@ -45,9 +53,9 @@ internal static class PodClient
         _ => null,
     };
 
-    private static string? FlagOf(ServiceSpecDto spec) => ServiceOptions.All.FirstOrDefault(option =>
+    private static ServiceOption? NewestOptionOf(ServiceSpecDto spec) => ServiceOptions.All.Where(option =>
         option.RequiredFormat >= PodsFormat && spec.Labels?.GetValueOrDefault(option.Label) is { } text
-        && option.IsActive(text))?.Flag;
+        && option.IsActive(text)).MaxBy(option => option.RequiredFormat);
 
     private static bool HasVariable(IReadOnlyList<INamedFile>? files) =>
         files?.Any(file => file.File?.Name?.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal) == true)

@@ -21,6 +21,8 @@ internal static class PrettyService
         text.Map("Labels", spec.Labels);
         text.Line("Service Mode", ShownWords.Capitalize(ServiceText.Mode(spec.Mode)));
         text.Line("Replicas", spec.Mode?.Replicated?.Replicas?.ToString(CultureInfo.InvariantCulture), 1);
+        if (AutoscaledService.PolicyOf(spec) is { } policy)
+            text.Line("Autoscaled", $"from {policy.Min} to {policy.Max} replicas", 1);
         WriteJob(text, service.JobStatus, now);
         WriteUpdate(text, service.UpdateStatus, now);
         WritePlacement(text, spec.TaskTemplate?.Placement);

@@ -73,6 +73,8 @@ internal static class ServiceText
         if (service.Spec.Mode?.ReplicatedJob is { } job)
             text += string.Create(
                 CultureInfo.InvariantCulture, $" ({status.CompletedTasks}/{job.TotalCompletions ?? 1} completed)");
+        if (AutoscaledService.PolicyOf(service.Spec) is { } policy)
+            text += string.Create(CultureInfo.InvariantCulture, $" (auto {policy.Min}-{policy.Max})");
         if (service.Spec.TaskTemplate?.Placement?.MaxReplicas is { } most and > 0)
             text += string.Create(CultureInfo.InvariantCulture, $" (max {most} per node)");
         return text;

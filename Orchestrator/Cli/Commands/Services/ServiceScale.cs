@@ -55,6 +55,8 @@ internal static class ServiceScale
 
     private static void Apply(ServiceDto service, Target target)
     {
+        if (AutoscaledService.PolicyOf(service.Spec) is not null)
+            throw AutoscaledService.CannotScale(target.Service);
         if (service.Spec.Mode?.ReplicatedJob is { } job)
             job.TotalCompletions = target.Replicas;
         else if (service.Spec.Mode?.Global is null && service.Spec.Mode?.GlobalJob is null)

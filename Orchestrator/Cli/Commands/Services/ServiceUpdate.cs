@@ -45,7 +45,10 @@ internal static class ServiceUpdate
         {
             var image = service.Spec.Container().Image ?? "";
             var podImages = PodImages.Of(service.Spec);
+            var wasAutoscaled = AutoscaledService.PolicyOf(service.Spec) is not null;
             await SpecBuilder.UpdateAsync(run, service.Spec, ct);
+            if (wasAutoscaled && run.Has("--replicas") && AutoscaledService.PolicyOf(service.Spec) is not null)
+                throw AutoscaledService.CannotScale(name);
             var member = service.Spec.PodContainers().FirstOrDefault(one => one.Name == run.Text(PodFlags.Container));
             if (member is null)
                 auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);

@@ -28,7 +28,13 @@ internal static class DeferredLabels
         var needsNetwork =
             labels.ContainsKey(HttpOptions.Ports.Label) && !labels.ContainsKey(GatewayOptions.Domains.Label);
         if ((defersCertificate && needsCertificate) || (defersNetwork && needsNetwork))
+        {
             labels = labels.RemoveRange(labels.Keys.Where(GatewayRules.DependsOnProxy));
+            // A policy that needs no proxy stands in, so that the managers still keep the count.
+            if (AutoscaleOptions.Policy.Read(labels) is { } policy)
+                labels = labels.Remove(AutoscaleOptions.Query.Label).SetItem(
+                    AutoscaleOptions.Policy.Label, $"min={Math.Max(policy.Min, 1)},max={policy.Max},cpu=1%");
+        }
         return known with { Labels = labels };
 
         bool IsNew(string name) => Has(name, FileStepKind.Create);

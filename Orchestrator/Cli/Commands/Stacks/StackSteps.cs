@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Compose;
 
 namespace Orchestrator.Cli.Commands.Stacks;
@@ -139,9 +140,14 @@ internal sealed record StackSteps
         var present = Math.Max(before?.Spec.Mode?.Replicated?.Replicas ?? 1, planned.MinReplicas ?? 0);
         var spec = wanted with
         {
-            Mode = keepsScale && wanted.Mode is { Replicated.Replicas: null }
-                ? new() { Replicated = new() { Replicas = present } }
-                : wanted.Mode,
+            Mode = wanted.Mode switch
+            {
+                // The managers keep the count, which may change before this spec arrives.
+                { Replicated: not null } when before is not null && AutoscaledService.PolicyOf(wanted) is not null =>
+                    new() { Replicated = new() },
+                { Replicated.Replicas: null } when keepsScale => new() { Replicated = new() { Replicas = present } },
+                var mode => mode,
+            },
             TaskTemplate = wanted.TaskTemplate! with
             {
                 ForceUpdate = before?.Spec.TaskTemplate?.ForceUpdate ?? 0,

@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Access;
+using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Compose;
 
 namespace Orchestrator.Cli.Commands.Stacks;
@@ -68,7 +69,9 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
         static long? Changed(long? wanted, long? limit) => wanted == (limit ?? -1) ? null : wanted;
 
         static decimal Replicas(IEnumerable<ServiceSpecDto> specs) =>
-            specs.Sum(spec => (decimal)(spec.Mode?.Replicated?.Replicas ?? 0));
+            specs.Sum(spec => (decimal)(AutoscaledService.PolicyOf(spec)?.Clamp(CountOf(spec)) ?? CountOf(spec)));
+
+        static ulong CountOf(ServiceSpecDto spec) => spec.Mode?.Replicated?.Replicas ?? 0;
     }
 
     /// <summary>Creates the namespaces and sets their quotas, and then deploys into each.</summary>

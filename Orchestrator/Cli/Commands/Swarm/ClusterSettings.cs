@@ -9,7 +9,7 @@ internal static class ClusterSettings
 {
     public static IEnumerable<Option> Options() =>
     [
-        .. ClusterLabels.Options(),
+        .. ClusterLabels.Options(), .. PrometheusFlags.Options(),
         Flag.Text("--task-history-limit", "Number of finished tasks to keep per slot (default 5)", "int"),
         Flag.Text("--cert-expiry", "Validity period of node certificates (default 2160h)", "duration"),
         Flag.Text("--dispatcher-heartbeat", "Interval between node heartbeats (default 1s)", "duration"),
@@ -22,6 +22,7 @@ internal static class ClusterSettings
     public static bool Apply(Invocation run, SwarmSpecDto spec)
     {
         var isChanged = ClusterLabels.Apply(run, spec);
+        PrometheusFlags.Apply(run, spec);
         if (run.Count("--task-history-limit") is { } limit)
             (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = (long)Math.Min(limit, long.MaxValue);
         if (run.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)

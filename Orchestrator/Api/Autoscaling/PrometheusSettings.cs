@@ -1,0 +1,43 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+
+namespace Orchestrator.Api.Autoscaling;
+
+/// <summary>The cluster's Prometheus server. Only who may update the cluster chooses the URL that managers call.
+/// </summary>
+internal static class PrometheusSettings
+{
+    private const int MaxLength = 4096;
+
+    /// <summary>Moves the credentials out of the labels, which every user may read.</summary>
+    /// <exception cref="ApiException">a value is invalid</exception>
+    public static ClusterSpec Read(ClusterSpec next, ClusterSpec current)
+    {
+        var url = next.Labels.GetValueOrDefault(PrometheusLabels.Url);
+        var isSame = url == current.Labels.GetValueOrDefault(PrometheusLabels.Url);
+        if (url is not null && !isSame && UrlOf(next) is null)
+            throw ApiException.Bad($"label {PrometheusLabels.Url}: use an http or https URL without credentials or "
+                + "a query, such as http://prometheus.example.com:9090");
+        // Credentials belong to one server.
+        var credentials = next.Labels.GetValueOrDefault(PrometheusLabels.Credentials)
+            ?? (isSame ? current.PrometheusCredentials : "");
+        if (credentials.Length > 0 && url is null)
+            throw ApiException.Bad($"label {PrometheusLabels.Credentials}: set the server too, with --prometheus-url");
+        if (credentials.Length > MaxLength || credentials.Any(char.IsControl)
+            || (!credentials.Contains(':') && credentials.Any(c => c is <= ' ' or > '~')))
+            throw ApiException.Bad($"label {PrometheusLabels.Credentials}: expected one line with USER:PASSWORD or "
+                + $"a bearer token, of at most {MaxLength} characters");
+        return next with
+        {
+            Labels = next.Labels.Remove(PrometheusLabels.Credentials), PrometheusCredentials = credentials,
+        };
+    }
+
+    /// <returns>null unless a valid URL is set</returns>
+    public static Uri? UrlOf(ClusterSpec? spec) =>
+        spec?.Labels.GetValueOrDefault(PrometheusLabels.Url) is { Length: <= MaxLength } text
+        && Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url)
+        && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
+            ? url
+            : null;
+}

@@ -1,0 +1,146 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Store;
+using Orchestrator.Utilization.Autoscaling;
+
+namespace Orchestrator.Orchestration;
+
+/// <summary>
+/// Evaluates each autoscaled service once a second. It writes when the count changes, and when a lasting obstacle
+/// begins or ends. The windows are kept in memory, so they restart with each leader.
+/// </summary>
+public sealed class AutoscaleController : IController
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    /// <summary>An obstacle, or its end, is recorded once it has lasted this long.</summary>
+    private static readonly TimeSpan Lasting = TimeSpan.FromSeconds(30);
+
+    /// <summary>After a longer pause, or a jump of the clock, the windows lack data and restart.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, Tracked> _tracked = new(StringComparer.Ordinal);
+
+    public string Name => "autoscaler";
+
+    public TableSet Watches { get; } = new(Table.Services, Table.Autoscalers);
+
+    /// <summary>The highest count that the quota of a service's namespace allows.</summary>
+    public Func<StateSnapshot, Service, int> Quota { get; init; } = static (_, _) => int.MaxValue;
+
+    /// <summary>The latest result of a service's query. It must not block.</summary>
+    public Func<Service, QueryResult> Query { get; init; } = static _ => QueryResult.Failed("queries are not run");
+
+    /// <summary>The replicas that the forecast wants now, or 0. Called only with <c>predict=true</c>.</summary>
+    public Func<ReconcileContext, Service, int> Floor { get; init; } = static (_, _) => 0;
+
+    /// <summary>Called only with <c>min=0</c>.</summary>
+    public Func<ReconcileContext, Service, ZeroDemand> Zero { get; init; } = static (_, _) => ZeroDemand.None;
+
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    {
+        var state = change.Snapshot;
+        var changed = change.Keys is { } keys && state.Level == before.Level
+            ? keys.Select(key => key.Key)
+            : state.Services.Keys.Concat(state.All(StoredKinds.Autoscalers).Keys);
+        return changed.Where(key => _tracked.ContainsKey(key) || state.AutoscalerOf(new(key)) is not null
+            || (state.Service(new(key)) is { } service && state.PolicyOf(service) is not null));
+    }
+
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var (state, now) = (context.State, context.Now);
+        var (service, record) = (state.Service(new(key)), state.AutoscalerOf(new(key)));
+        if (service is null || state.PolicyOf(service) is not { } policy)
+        {
+            _tracked.Remove(key);
+            Change[] conditions = service is null ? [] : [Change.Require(service)];
+            return new(record is null ? [] : [Transaction.Of([.. conditions, Change.Delete(record)])], null);
+        }
+        var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));
+        var tracked = Track(service, policy, record, now);
+        var decision = stored == current
+            ? Evaluate(context, service, policy, tracked.Scaler, current)
+            : new() { At = now, From = stored, To = current, Desired = current, Cause = ScalingCause.Bounds };
+        var obstacle = ObstacleOf(decision);
+        if (obstacle != tracked.Obstacle)
+            (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
+        var isNews = decision.To != decision.From
+            || (obstacle != ObstacleOf(record?.Decisions.LastOrDefault()) && now - tracked.ObstacleSince >= Lasting);
+        return new(
+            isNews ? [Write(state, service, record, decision with { Message = ScalingText.Of(decision, policy) })] : [],
+            now + Interval);
+    }
+
+    private ScalingDecision Evaluate(
+        ReconcileContext context, Service service, AutoscalePolicy policy, Autoscaler scaler, int current)
+    {
+        var (state, now) = (context.State, context.Now);
+        var query = policy.HasQuery ? Query(service) : QueryResult.Failed("");
+        var decision = scaler.Decide(new(now, current, ServiceReadings.Of(state, service, context.Usage, query, now))
+        {
+            Floor = policy.Predicts ? Floor(context, service) : 0,
+            IsUpdating = service.UpdateStatus is { IsUnderWay: true },
+            // An automatic rollback can remove the domain, and with it the only way to leave zero.
+            Zero = policy.Min > 0 ? ZeroDemand.None
+                : GatewayOptions.Domains.IsSet(service.Spec) ? Zero(context, service)
+                : ZeroDemand.Wanted,
+        });
+        return decision.To > current && Math.Max(Quota(state, service), current) is var most && most < decision.To
+            ? decision with { To = most, Limit = ScalingLimit.Quota }
+            : decision;
+    }
+
+    private Tracked Track(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
+    {
+        var text = AutoscaleOptions.Policy.TextIn(service.Spec)!;
+        if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != text
+            || now < tracked.At || now - tracked.At > LongestPause)
+        {
+            _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ObstacleSince = now };
+            // Another leader's clock may have been ahead.
+            foreach (var decision in (record?.Decisions ?? []).Where(decision => decision.At <= now))
+                tracked.Scaler.Remember(decision);
+        }
+        tracked.At = now;
+        return tracked;
+    }
+
+    /// <summary>Identifies what an operator may have to resolve; empty if there is nothing.</summary>
+    private static string ObstacleOf(ScalingDecision? decision) => decision is null ? ""
+        : (decision.Limit is ScalingLimit.Maximum or ScalingLimit.Quota ? decision.Limit.ToString() : "")
+            + string.Concat(decision.Metrics.Select(metric => metric.Problem));
+
+    private static Transaction Write(
+        StateSnapshot state, Service service, AutoscaleRecord? old, ScalingDecision decision)
+    {
+        var earlier = (old?.Decisions ?? []).Where(one => one.From != one.To);
+        var record = new AutoscaleRecord
+        {
+            ServiceId = service.Id,
+            Meta = old?.Meta.Touched(decision.At) ?? ObjectMeta.New(decision.At),
+            Namespace = service.Namespace,
+            Replicas = decision.To,
+            Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
+        };
+        List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];
+        // Writes that are charged to a quota conflict on the namespace's row.
+        if (decision.To > decision.From
+            && state.All(StoredKinds.Namespaces).TryGetValue(Namespaces.FromStored(service.Namespace), out var space))
+            changes.Add(space.Quota.IsUnlimited ? Change.Require(space) : Change.Update(space));
+        return new Transaction { Changes = [.. changes], At = decision.At };
+    }
+
+    private sealed class Tracked(string policy, Autoscaler scaler)
+    {
+        public string Policy => policy;
+
+        public Autoscaler Scaler => scaler;
+
+        public DateTimeOffset At { get; set; }
+
+        public string Obstacle { get; set; } = "";
+
+        public DateTimeOffset ObstacleSince { get; set; }
+    }
+}
