@@ -8,6 +8,9 @@ internal sealed record DataPaths(string Root)
     /// <summary>The replicated log and its snapshots.</summary>
     public string Log => Path.Combine(Root, "raft");
 
+    /// <summary>A manager's copy of the usage history.</summary>
+    public string History => Path.Combine(Root, "history");
+
     public string Agent => Path.Combine(Root, "agent");
 
     /// <summary>Kept when the node leaves its cluster.</summary>
@@ -38,7 +41,7 @@ internal sealed record DataPaths(string Root)
     /// <summary>Removes what a membership leaves but the identity, which its own directory forgets.</summary>
     public void ForgetMembership()
     {
-        foreach (var path in new[] { Log, Agent })
+        foreach (var path in new[] { History, Log, Agent })
             if (Directory.Exists(path))
                 Directory.Delete(path, recursive: true);
     }

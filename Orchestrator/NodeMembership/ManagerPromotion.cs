@@ -41,8 +41,9 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     /// <summary>Removes what an earlier time as a manager has left: its member never comes back.</summary>
     public void Forget()
     {
-        if (Directory.Exists(_log))
-            Directory.Delete(_log, recursive: true);
+        foreach (var path in new[] { new DataPaths(context.Options.DataDirectory).History, _log })
+            if (Directory.Exists(path))
+                Directory.Delete(path, recursive: true);
     }
 
     public async Task EndAsync(RunningManager side)

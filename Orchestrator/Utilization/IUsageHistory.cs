@@ -22,6 +22,15 @@ public enum UsageMetric
 
     /// <summary>The largest sample of any one task.</summary>
     PeakTaskMemory = 7,
+
+    /// <summary>The average over time of the task that uses most at each moment.</summary>
+    BusiestTaskCpu = 8,
+
+    /// <summary>The share of the time, from 0 to 1, in which a task was at its CPU limit.</summary>
+    CpuLimited = 9,
+
+    /// <summary>The largest memory limit of a task that was killed for lack of memory; 0 if it had none.</summary>
+    OomKillLimit = 10,
 }
 
 /// <summary>Values at equal intervals. Value i covers one step from Start + i × Step; NaN is missing data.</summary>
@@ -31,6 +40,6 @@ public sealed record UsageSeries(DateTimeOffset Start, TimeSpan Step, ImmutableA
 public interface IUsageHistory
 {
     /// <summary>Returns the steps that are complete. Steps are aligned to the Unix epoch.</summary>
-    /// <param name="step">a multiple of the resolution that is kept for that time; 5 minutes are kept for 14 days</param>
+    /// <param name="step">a multiple of 10 s; those are kept for an hour, 1 minute for a day, and 5 for 14 days</param>
     UsageSeries Read(ServiceId service, UsageMetric metric, DateTimeOffset from, DateTimeOffset until, TimeSpan step);
 }
