@@ -2,11 +2,12 @@
 import { addLabel, demoteNode, promoteNode, removeLabel, removeNode, setAvailability } from './acts.js';
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
+import { UsageCharts } from './charts.js';
 import { cluster, tasksOn } from './cluster.js';
 import { Growth, badge, facts, filterField, labelBadges, table } from './controls.js';
 import { nodeFilter } from './filter.js';
 import { link, remembered } from './route.js';
-import { now, read } from './server.js';
+import { can, now, read } from './server.js';
 import { nodeName, stateOfNode } from './states.js';
 import { taskTable } from './tasktable.js';
 import { needsUsage, usage } from './usage.js';
@@ -58,6 +59,7 @@ export function nodesView() {
 export function nodeView([id]) {
     const growth = new Growth();
     const explanation = new Answer(() => read(`api/swarmnet/v1/explain/nodes/${encodeURIComponent(id)}`), 'read node');
+    let charts = null;
 
     function draw() {
         const node = cluster.nodes.get(id) ?? [...cluster.nodes.values()].find(one => nodeName(one) === id);
@@ -68,6 +70,7 @@ export function nodeView([id]) {
                 h('h1', { tabindex: -1 }, id),
                 h('p', { class: 'empty' }, 'There is no such node. ', link(['nodes'], null, 'See all')),
             );
+        if (charts?.path !== `nodes/${node.ID}`) charts = new UsageCharts(`nodes/${node.ID}`);
         const availability = node.Spec.Availability;
         const more = explanation.get(Math.floor(now() / Fresh));
         return h(
@@ -98,6 +101,7 @@ export function nodeView([id]) {
                 ),
             ),
             h('div', { class: 'columns' }, description(node, more), waiting(more)),
+            can('read usage') && h('div', null, h('h2', null, 'Usage'), charts.draw()),
             h('h2', null, 'Tasks'),
             taskTable([...tasksOn(node.ID)], growth, 'service'),
         );

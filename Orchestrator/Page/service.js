@@ -3,6 +3,7 @@ import { abort, canScale, promote, removeService, restart, rollBack, runJob, sca
 import { actButton } from './act.js';
 import { Answer } from './answer.js';
 import { Attention } from './attention.js';
+import { UsageCharts } from './charts.js';
 import { cluster, serviceNamed, tasksOf } from './cluster.js';
 import { Growth, nodeLink } from './controls.js';
 import { domainList } from './domains.js';
@@ -24,6 +25,7 @@ const Fresh = 30_000;
 const Tabs = [
     ['', 'Tasks'],
     ['logs', 'Logs', 'read log'],
+    ['usage', 'Usage', 'read usage'],
     ['history', 'History', 'read service'],
     ['settings', 'Settings'],
 ];
@@ -42,6 +44,7 @@ export function serviceView([name]) {
     );
     const domains = domainList();
     let logs = null;
+    let charts = null;
 
     function draw() {
         const service = serviceNamed(name);
@@ -108,6 +111,9 @@ export function serviceView([name]) {
                         isTerminal: service.Spec.TaskTemplate?.ContainerSpec?.TTY,
                     });
                 return h('div', { key: logs.path }, logs.draw(membersOf(service.Spec.TaskTemplate)));
+            case 'usage':
+                if (charts?.path !== `services/${service.ID}`) charts = new UsageCharts(`services/${service.ID}`);
+                return charts.draw();
             case 'history':
                 return history(service, revisions.get(service.Version.Index), revisions.problem);
             case 'settings':

@@ -1,9 +1,13 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Playwright;
+using Orchestrator.Histories;
+using Orchestrator.Model;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Peers;
+using Orchestrator.Utilization.Recording;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.Page;
@@ -62,6 +66,35 @@ internal sealed class PageTests
         await Dialog(page, "Run").ClickAsync();
         await Expect(page.GetByText("Nothing is pending or failing")).ToBeVisibleAsync();
         await Expect(host.GetByRole(AriaRole.Link, new() { NameRegex = new Regex("^db\\.1: running") })).ToBeVisibleAsync();
+    }
+
+    [Test]
+    public async Task The_usage_tab_plots_the_history_with_its_gaps_and_marks()
+    {
+        var key = HistoryRow.KeyOf(new ServiceId(await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 0, "sleep", "6000"))));
+        await _daemon.TerminateAsync();
+        using (var history = new HistoryStore(Path.Combine(_daemon.DataDirectory, "history"), TimeProvider.System, NullLogger.Instance))
+        {
+            var start = HistoryTier.Floor(TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() - 3600, 60);
+            history.Append(HistoryTier.All[1], start,
+            [
+                HistoryRow.Of(key, [1.5f, 1 << 26, 0, 0, 0, 3, 1, 1 << 25, 1, 0, 0]),
+                HistoryRow.Of(key, HistoryMark.Scaling(start, 1, 3).Then(HistoryMark.Deployment(start, 7))),
+            ]);
+        }
+        await _daemon.StartAgainAsync();
+        var page = await OpenAsync("services/web");
+        Assert.That(await page.EvaluateAsync<bool>("performance.getEntries().some(entry => entry.name.includes('uplot'))"), Is.False);
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "Usage" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "6h" }).ClickAsync();
+
+        await Expect(page.GetByText("Deployed revision 7. Scaled from 1 to 3.")).ToBeVisibleAsync();
+        var cpu = page.GetByRole(AriaRole.Figure).Filter(new() { HasText = "CPU (cores)" });
+        await Expect(cpu).ToContainTextAsync("max 1.5");
+        await Expect(cpu.Locator("canvas")).ToBeVisibleAsync();
+        await cpu.GetByRole(AriaRole.Application).PressAsync("Home");
+        await Expect(cpu).ToContainTextAsync("Used no data");
     }
 
     [Test]

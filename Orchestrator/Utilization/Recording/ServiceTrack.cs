@@ -78,7 +78,7 @@ internal sealed class ServiceTrack(ServiceId id)
 
     private void FollowSpec(StateSnapshot state, Service service, DateTimeOffset since, long now)
     {
-        var replicas = service.Spec.Mode.AtOnce;
+        var replicas = state.ScaledSpecOf(service).Mode.AtOnce;
         if (_service is null)
         {
             if (state.Revision(id, service.TemplateRevision) is { } template && template.Meta.CreatedAt >= since)

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Utilization.Recording;
@@ -115,7 +116,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         var best = new PriorityQueue<ServiceId, long>(ServiceLimit);
         foreach (var service in services)
         {
-            var rank = (service.Spec.Labels.ContainsKey("swarmnet.autoscale") ? long.MaxValue : 0)
+            var rank = (AutoscaleOptions.Policy.IsSet(service.Spec) ? long.MaxValue : 0)
                 - service.Meta.CreatedAt.UtcTicks;
             if (best.Count < ServiceLimit)
                 best.Enqueue(service.Id, rank);
