@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 using Orchestrator.Utilization;
@@ -18,13 +19,15 @@ internal sealed class ForecastLoop(StateStore store, IUsageHistory history, Time
     private readonly Signal _missed = new(time);
 
     /// <summary>Thread-safe. The first call for a service starts its forecasts.</summary>
-    public ServiceForecast? Read(Service service)
+    public int Floor(ReconcileContext context, Service service)
     {
-        var forecast = _cache.Read(service);
-        if (forecast is null)
+        var floor = _cache.FloorAt(context.Now, context.State, service);
+        if (floor is null)
             _missed.Set();
-        return forecast;
+        return floor ?? 0;
     }
+
+    public string Describe(ReconcileContext context, Service service) => _cache.Describe(context.Now, service);
 
     public async Task RunAsync(CancellationToken ct)
     {

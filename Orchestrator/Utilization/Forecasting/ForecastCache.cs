@@ -17,10 +17,11 @@ public sealed class ForecastCache(IUsageHistory history)
     public ICollection<ServiceId> Services => _entries.Keys;
 
     /// <returns>null until the next refresh, if the service or its policy is new</returns>
-    public ServiceForecast? Read(Service service) =>
-        _entries.GetOrAdd(service.Id, value: null) is { } entry && entry.Policy == PolicyText(service)
-            ? entry.Forecast
-            : null;
+    public int? FloorAt(DateTimeOffset now, StateSnapshot state, Service service) =>
+        Read(service)?.FloorAt(now, state.PolicyOf(service)!, service.Spec, (int)state.ReplicasOf(service));
+
+    public string Describe(DateTimeOffset now, Service service) =>
+        Read(service)?.Describe(now) ?? "forecast not in use: not computed yet";
 
     /// <summary>Fits a forecast once per step of the history, and drops one that is no longer needed.</summary>
     public void Refresh(StateSnapshot state, ServiceId id, DateTimeOffset now)
@@ -36,6 +37,11 @@ public sealed class ForecastCache(IUsageHistory history)
         var startTime = TaskStartTime.Of(state, id) ?? TaskStartTime.Default;
         _entries[id] = new(text, end, ServiceForecast.Fit(history, id, policy, startTime, now));
     }
+
+    private ServiceForecast? Read(Service service) =>
+        _entries.GetOrAdd(service.Id, value: null) is { } entry && entry.Policy == PolicyText(service)
+            ? entry.Forecast
+            : null;
 
     private static string? PolicyText(Service service) => AutoscaleOptions.Policy.TextIn(service.Spec);
 

@@ -58,6 +58,8 @@ public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
         return floor;
     }
 
+    public string Describe(DateTimeOffset now) => string.Join("; ", Metrics.Select(metric => metric.Describe(now)));
+
     private static UsageMetric StoredAs(AutoscaleMetric metric) => metric switch
     {
         AutoscaleMetric.Cpu => UsageMetric.Cpu,
