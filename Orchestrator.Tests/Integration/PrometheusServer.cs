@@ -15,6 +15,8 @@ internal sealed class PrometheusServer : IAsyncDisposable
 
     private PrometheusServer(Process process, HttpClient client) => (_process, _client) = (process, client);
 
+    public string Url => _client.BaseAddress!.AbsoluteUri;
+
     /// <param name="targets"><c>ip:port</c> of daemons</param>
     public static async Task<PrometheusServer> StartAsync(string directory, params string[] targets)
     {

@@ -26,5 +26,5 @@ internal static class UnexplainedStops
 
     private static bool IsOneTooMany(StateSnapshot before, Service service) => service.Spec.Mode.Kind == ModeKind.Replicated
         && before.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).Select(task => task.Place)
-            .Distinct().Count() > (int)service.Spec.Mode.Replicas;
+            .Distinct().Count() > (int)before.ReplicasOf(service);
 }

@@ -332,3 +332,38 @@ spec:
     ports: [{port: 5432, endPort: 5433, protocol: TCP}]
   - from: [{ipBlock: {cidr: 0.0.0.0/0, except: []}}]
     ports: [{port: 9187}]
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: db}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db}
+  minReplicas: 3
+  maxReplicas: 5
+  metrics:
+    - {type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 70}}}
+    - {type: Resource, resource: {name: memory, target: {type: AverageValue, averageValue: 300Mi}}}
+    - {type: External, external: {metric: {name: lag, selector: {matchLabels: {app: db}}}, target: {type: Value, value: 200m}}}
+  behavior:
+    scaleUp: {selectPolicy: Min, tolerance: 0.05, policies: [{type: Pods, value: 1, periodSeconds: 60}]}
+    scaleDown: {stabilizationWindowSeconds: 600}
+---
+apiVersion: autoscaling/v2beta1
+kind: HorizontalPodAutoscaler
+metadata: {name: set}
+spec:
+  scaleTargetRef: {kind: ReplicaSet, name: set}
+  maxReplicas: 5
+  metrics:
+    - {type: Resource, resource: {name: cpu, targetAverageUtilization: 70}}
+    - {type: Resource, resource: {name: memory, targetAverageValue: 300Mi}}
+    - type: External
+      external: {metricName: jobs, metricSelector: {matchLabels: {queue: mail}}, targetAverageValue: 30, targetValue: 30}
+---
+apiVersion: autoscaling/v1
+kind: HorizontalPodAutoscaler
+metadata: {name: old}
+spec:
+  scaleTargetRef: {kind: ReplicationController, name: old}
+  maxReplicas: 5
+  targetCPUUtilizationPercentage: 60
