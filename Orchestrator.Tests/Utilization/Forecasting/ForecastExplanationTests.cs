@@ -24,7 +24,7 @@ internal sealed class ForecastExplanationTests
             await using var cluster = await ManifestCluster.StartAsync();
             await cluster.OkAsync("service create -d --no-resolve-image --name web --autoscale max=9,cpu=2,predict=true app");
             cluster.Host.Context.Manager = cluster.Host.Context.Manager! with { History = history, Time = time };
-            Assert.That((await cluster.RunAsync("service explain web")).Out,
+            Assert.That(await cluster.OkAsync("explain service web"),
                 Does.Contain("cpu forecast not in use: too little history"));
 
             var (key, midnight) = (HistoryRow.KeyOf(cluster.Service("web").Id), time.GetUtcNow().ToUnixTimeSeconds() - 60);
@@ -35,7 +35,7 @@ internal sealed class ForecastExplanationTests
                 history.Append(HistoryTier.Coarsest, start, [HistoryRow.Of(key, values)]);
             }
 
-            Assert.That((await cluster.RunAsync("service explain web")).Out, Does.Match(
+            Assert.That(await cluster.OkAsync("explain service web"), Does.Match(
                 @"cpu forecast in use: 8 cores predicted \(daily model, error 0\.\d+ cores, naive error 0\.\d+ cores, "
                 + @"start time 60s\)\n  the forecast needs 4\n"));
         }

@@ -174,7 +174,7 @@ public static class Forecaster
 
         public int Steps => _origins.Count;
 
-        /// <summary>A model without a value counts as the naive forecast, so all are tested on the same steps.</summary>
+        /// <summary>A missing prediction counts as the naive one, so all models face the same steps.</summary>
         public double ErrorOf(Predictor predict)
         {
             double errors = 0, weights = 0;
