@@ -51,7 +51,7 @@ public sealed class AutoscaleCommandTests
         await _cluster.OkAsync($"{Create} --autoscale {Policy} app");
         await ScaleAsync("web", 5);
         Assert.That(await _cluster.OkAsync("service ls"), Does.Contain("0/5 (auto 2-20)"));
-        Assert.That(await _cluster.OkAsync("service explain web"),
+        Assert.That(await _cluster.OkAsync("explain service web"),
             Does.Contain("Autoscaling from 2 to 20 replicas, now 5").And.Contain("scaled from 2 to 5: the forecast needs 5"));
         Assert.That(await _cluster.OkAsync("events --since 1h --until 0s --filter service=web --filter event=scale"), Does.Contain("replicas.new=5"));
         Assert.That((await _cluster.Host.GetAsync("/metrics")).Body, Does.Contain("swarmnet_autoscale_max_replicas{service=\"web\"} 20"));

@@ -134,6 +134,19 @@ public sealed class AutoscaleControllerTests
         Assert.That(Replicas, Is.EqualTo(1));
     }
 
+    [Test]
+    public void A_paused_canary_stays_paused_and_new_replicas_get_the_old_revision()
+    {
+        Create(Policy, replicas: 4, change: spec => spec with { Labels = spec.Labels.Add(ServiceOptions.UpdateCanary.Label, "1") });
+        _plane.UpdateService(_web, spec => spec, template: true);
+        Run(15, cores: 2);
+        var status = Web.UpdateStatus;
+        Assert.That((Replicas, status!.IsPaused), Is.EqualTo((4, true)));
+        Run(5, cores: 3);
+        Assert.That((Replicas, Web.UpdateStatus), Is.EqualTo((6, status)));
+        Assert.That(_plane.Running(_web).Count(task => task.Revision == 2), Is.EqualTo(1));
+    }
+
     [TestCase(true, 3)]
     [TestCase(false, 2)]
     public void The_quota_limits_the_count(bool hasLimit, int expected)

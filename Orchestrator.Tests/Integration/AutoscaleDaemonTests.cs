@@ -12,7 +12,7 @@ internal sealed class AutoscaleDaemonTests
         (await daemon.SwarmnetAsync(
             ["service", "create", "-d", "--name", "big", "--autoscale", "max=2,memory=1M", "--no-resolve-image", Programs.Swarmnet, "sample", "web", "--port", "0"])).Succeeded();
         await daemon.Api.WaitRunningAsync("big", 2);
-        Assert.That((await daemon.SwarmnetAsync("service", "explain", "big")).Succeeded(),
+        Assert.That((await daemon.SwarmnetAsync("explain", "service", "big")).Succeeded(),
             Does.Contain("scaled from 1 to 2: memory ").And.Contain("limited by the maximum of 2"));
     }
 
@@ -31,10 +31,10 @@ internal sealed class AutoscaleDaemonTests
                 "--autoscale-query", "count(up{job=\"swarmnet\", instance!=\"\"}) * 30", "--no-resolve-image", "/bin/sleep", "600");
             await daemon.Api.WaitRunningAsync("worker", 3);
             await RunAsync("service", "update", "-d", "--autoscale-query", "sum(", "worker");
-            Assert.That(await RunAsync("service", "explain", "worker"), Does.Contain("Prometheus rejected the query: ").And.Contain("parse error"));
+            Assert.That(await RunAsync("explain", "service", "worker"), Does.Contain("Prometheus rejected the query: ").And.Contain("parse error"));
         }
         await RunAsync("service", "update", "-d", "--autoscale-query", "vector(0)", "worker");
-        await Eventually.Get("the recorded obstacle", () => RunAsync("service", "explain", "worker"),
+        await Eventually.Get("the recorded obstacle", () => RunAsync("explain", "service", "worker"),
             text => text.Contains("staying at 3: query (target 10) has no data: the connection to Prometheus failed", StringComparison.Ordinal),
             TimeSpan.FromMinutes(2));
 

@@ -13,10 +13,10 @@ internal static class AutoscaleEvents
 
     private static void Emit(EventBatch batch, Change change)
     {
-        if (change.Value is not AutoscaleRecord { Decisions: [.., var decision] } record
-            || batch.After.Service(record.ServiceId) is not { } service)
+        if (change.Value is not AutoscaleRecord { Decisions: [.., var decision] } record)
             return;
-        var attributes = StringMap.Empty.Add("name", service.Spec.Name).Add("message", decision.Message);
+        var name = batch.After.Service(record.ServiceId)?.Spec.Name ?? "";
+        var attributes = StringMap.Empty.Add("name", name).Add("message", decision.Message);
         if (record.Namespace.Length > 0)
             attributes = attributes.Add(ClusterEvent.NamespaceAttribute, record.Namespace);
         var isChange = decision.From != decision.To;

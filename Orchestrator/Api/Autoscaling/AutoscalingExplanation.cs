@@ -45,8 +45,7 @@ internal static class AutoscalingExplanation
         var (current, desired) = ((int)state.ReplicasOf(service), metrics.Max(metric => metric.Replicas));
         if (desired > current)
             return current == policy.Max ? "the maximum is reached"
-                : QuotaHeadroom.MaxReplicas(state.Unscoped, service) <= current
-                    ? "the namespace's quota allows no more tasks"
+                : QuotaHeadroom.MaxReplicas(state, service) <= current ? "the namespace's quota allows no more tasks"
                 : Waiting("up", policy.Up);
         return current <= Math.Max(policy.Min, 1) ? null
             : metrics.Any(metric => metric.Problem.Length > 0) ? "no scaling down while data is missing"

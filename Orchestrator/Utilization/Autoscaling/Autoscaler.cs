@@ -56,10 +56,10 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     /// </summary>
     public ScalingDecision Decide(ScalingInput input)
     {
-        if (_last is null)
-            _lowest.Add(input.Now, -input.Current);
-        else
+        if (_last is not null)
             _rates.Add(_last.Now, input.Current - _last.Current);
+        else if (policy.Up.Window > TimeSpan.Zero)
+            _lowest.Add(input.Now, -input.Current);
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
         return decision.To > policy.Max ? decision with { To = policy.Max, Limit = ScalingLimit.Maximum }
