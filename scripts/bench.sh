@@ -3,13 +3,15 @@
 #
 #   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network, access, images (these need root and dockerd),
-#                                    api, daemon, gateway, metrics, page, raft, scheduler, fleet, micro
+#                                    api, autoscale, daemon, gateway, metrics, page, raft, scheduler, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
 #
 # api: also compares creates by a user with those on the socket of the last release (scripts/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
+#
+# autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/benchmarks.md.
 #
 # gateway: the proxy beside nginx, Caddy and Traefik, on loopback. Traefik comes from conda-forge and needs micromamba.
 #
@@ -42,10 +44,11 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
+  [autoscale]=AutoscaleBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
-names=(start lifecycle network access images api daemon gateway metrics page raft scheduler)
+names=(start lifecycle network access images api autoscale daemon gateway metrics page raft scheduler)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -71,7 +74,7 @@ run_tests() {
   : >"$SWARMNET_BENCH_OUT"
   dotnet test Orchestrator.Tests/bin/Release/net10.0/Orchestrator.Tests.dll --logger "console;verbosity=normal" \
     --filter "TestCategory=Benchmark$1" -- NUnit.ExplicitMode=Relaxed 2>&1 |
-    tee "$log" | { grep --line-buffered '^ *fleet: ' || true; } >&2 ||
+    tee "$log" | { grep --line-buffered -E '^ *(fleet|autoscale): ' || true; } >&2 ||
     { cat "$SWARMNET_BENCH_OUT"; cat "$log" >&2; exit 1; }
 }
 

@@ -2,6 +2,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
 using Orchestrator.Utilization.Autoscaling;
+using Orchestrator.Utilization.Forecasting;
 
 namespace Orchestrator.Orchestration;
 
@@ -33,6 +34,9 @@ public sealed class AutoscaleController : IController
 
     /// <summary>The replicas that the forecast wants now, or 0. Called only with <c>predict=true</c>.</summary>
     public Func<ReconcileContext, Service, int> Floor { get; init; } = static (_, _) => 0;
+
+    /// <summary>The forecast's numbers for a decision's message. Called only with <c>predict=true</c>.</summary>
+    public Func<ReconcileContext, Service, string> ForecastText { get; init; } = static (_, _) => "no forecast";
 
     /// <summary>Called only with <c>min=0</c>.</summary>
     public Func<ReconcileContext, Service, ZeroDemand> Zero { get; init; } = static (_, _) => ZeroDemand.None;
@@ -67,9 +71,10 @@ public sealed class AutoscaleController : IController
             (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
         var isNews = decision.To != decision.From
             || (obstacle != ObstacleOf(record?.Decisions.LastOrDefault()) && now - tracked.ObstacleSince >= Lasting);
-        return new(
-            isNews ? [Write(state, service, record, decision with { Message = ScalingText.Of(decision, policy) })] : [],
-            now + Interval);
+        if (!isNews)
+            return new([], now + Interval);
+        var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
+        return new([Write(state, service, record, decision with { Message = message })], now + Interval);
     }
 
     private ScalingDecision Evaluate(
@@ -121,6 +126,7 @@ public sealed class AutoscaleController : IController
             Meta = old?.Meta.Touched(decision.At) ?? ObjectMeta.New(decision.At),
             Namespace = service.Namespace,
             Replicas = decision.To,
+            StartTime = TaskStartTime.Of(state, service.Id),
             Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
         };
         List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];

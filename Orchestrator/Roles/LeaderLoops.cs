@@ -2,7 +2,9 @@ using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Images;
+using Orchestrator.Api.Quotas;
 using Orchestrator.Certificates;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Api.VolumeBackups;
@@ -10,6 +12,7 @@ using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
+using Orchestrator.Histories;
 using Orchestrator.Hooks;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
@@ -27,13 +30,15 @@ internal sealed class LeaderLoops
     private readonly Leadership _leadership;
     private readonly StateStore _store;
     private readonly RaftNode _node;
+    private readonly HistoryStore _history;
     private readonly FencedProposer _fenced;
     private readonly LevelGuard _proposer;
     private readonly HostContext _context;
 
-    public LeaderLoops(Leadership leadership, StateStore store, RaftNode node, HostContext context)
+    public LeaderLoops(
+        Leadership leadership, StateStore store, RaftNode node, HistoryStore history, HostContext context)
     {
-        (_leadership, _store, _node, _context) = (leadership, store, node, context);
+        (_leadership, _store, _node, _history, _context) = (leadership, store, node, history, context);
         _fenced = new FencedProposer(node, leadership);
         _proposer = new LevelGuard(store, _fenced);
         Dispatcher = new Dispatcher(
@@ -64,13 +69,23 @@ internal sealed class LeaderLoops
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.CreateLogger<LeaderLoops>());
+        var queries = new PrometheusPoller(_store, _context.Time);
+        var forecasts = new ForecastLoop(_store, _history, _context.Time);
         IController[] controllers =
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
+            new MemoryEvictionController(),
+            new AutoscaleController
+            {
+                Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read,
+                Floor = forecasts.Floor, ForecastText = forecasts.Describe,
+            },
         ];
         foreach (var controller in controllers)
             loops.Start(controller.Name, LoopOf(controller).RunAsync);
+        loops.Start("queries", queries.RunAsync);
+        loops.Start("forecasts", forecasts.RunAsync);
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", Keeper().RunAsync);
         loops.Start("level", Levels().RunAsync);
@@ -84,6 +99,7 @@ internal sealed class LeaderLoops
         loops.Start("backups", new BackupLoop(
             new BackupContext(_store, _proposer, streams, _context.Time, _context.Ids, self),
             _context.Logging.CreateLogger<BackupLoop>()).RunAsync);
+        loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, _context.Time).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);

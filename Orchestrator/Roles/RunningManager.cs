@@ -5,6 +5,7 @@ using Orchestrator.Consensus.Log;
 using Orchestrator.Consensus.Transport;
 using Orchestrator.Dispatching;
 using Orchestrator.Dispatching.Streams;
+using Orchestrator.Histories;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
 using Orchestrator.Model;
@@ -23,6 +24,7 @@ internal sealed class RunningManager : IAsyncDisposable
     private readonly HostContext _context;
     private readonly StreamInviter _inviter;
     private readonly StreamBroker _streams;
+    private readonly UsageRelay _usageRelay;
     private ManagerReplica? _role;
 
     private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
@@ -33,6 +35,8 @@ internal sealed class RunningManager : IAsyncDisposable
             node => node == identity.Current.NodeId ? LocalAddress : Address);
         _streams = new StreamBroker(_inviter.InviteAsync, context.Time, context.Ids);
         Streams = new NodeStreams(_streams);
+        _usageRelay = new UsageRelay(identity, context.Time, () => Role.LeaderAddress);
+        Usage = new UsageSource(() => Role.Dispatcher, _usageRelay);
         var relay = new LogRelay(identity, context.Time, () => Role.LeaderAddress);
         Output = new TaskOutput(new TaskStreams(_streams, context.Time, (tasks, options, ct) =>
             Role.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
@@ -44,6 +48,8 @@ internal sealed class RunningManager : IAsyncDisposable
     public TaskOutput Output { get; }
 
     public NodeStreams Streams { get; }
+
+    public UsageSource Usage { get; }
 
     /// <summary>Where it listens for the cluster, with the real port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
@@ -73,6 +79,7 @@ internal sealed class RunningManager : IAsyncDisposable
             routes, (term, ct) => side()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
         StreamEndpoint.Map(routes, () => side()?._streams);
         GroupEndpoints.Map(routes, () => side()?._role?.Admission);
+        HistoryEndpoint.Map(routes, () => side()?._role?.History, peer => side()?._role?.IsManager(peer) ?? false);
         PeerEndpoint.Map(routes, () => side()?._role?.Receiver, logger);
         PeerLinksEndpoint.Map(
             routes, () => side()?._role?.Node.Status, peer => side()?._role?.IsManager(peer) ?? false, context.Time);
@@ -124,6 +131,7 @@ internal sealed class RunningManager : IAsyncDisposable
     {
         await _server.DisposeAsync();
         _inviter.Dispose();
+        _usageRelay.Dispose();
         if (_role is not null)
             await _role.DisposeAsync();
     }

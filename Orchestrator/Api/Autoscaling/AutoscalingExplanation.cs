@@ -29,13 +29,18 @@ internal static class AutoscalingExplanation
         MetricVerdict[] metrics = current == 0 ? []
             : [.. ServiceReadings.Of(state, service, usage, query, manager.Time.GetUtcNow())
                 .Select(reading => reading.Judge(policy, current))];
+        var prediction = ForecastExplanation.Of(manager.History, state, service, manager.Time.GetUtcNow());
         return new AutoscalingDto
         {
             Min = policy.Min,
             Max = policy.Max,
             Replicas = current,
             Metrics = [.. metrics.Select(Write)],
-            Note = metrics.Length == 0 ? null : NoteOf(state, service, policy, metrics),
+            Prediction = prediction,
+            Note = metrics.Length == 0 ? null
+                : prediction?.Replicas is { } floor && floor > metrics.Max(metric => metric.Replicas)
+                    ? $"the forecast needs {floor}"
+                : NoteOf(state, service, policy, metrics),
             Decisions = [.. (state.AutoscalerOf(service.Id)?.Decisions ?? []).Select(Write)],
         };
     }

@@ -11,6 +11,9 @@ public sealed record AutoscalingDto
     /// <summary>What each metric asks for now.</summary>
     public IReadOnlyList<AutoscalingMetricDto> Metrics { get; set; } = [];
 
+    /// <summary>Null without <c>predict=true</c>.</summary>
+    public PredictionDto? Prediction { get; set; }
+
     /// <summary>Why the count differs from what the metrics ask for; null if it does not.</summary>
     public string? Note { get; set; }
 

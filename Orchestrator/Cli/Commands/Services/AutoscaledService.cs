@@ -18,7 +18,9 @@ internal static class AutoscaledService
     {
         run.Out.WriteLine();
         run.Out.WriteLine($"Autoscaling from {scaling.Min} to {scaling.Max} replicas, now {scaling.Replicas}:");
-        foreach (var line in scaling.Metrics.Select(metric => metric.Message).Append(scaling.Note).OfType<string>())
+        var lines = scaling.Metrics.Select(metric => metric.Message)
+            .Concat(scaling.Prediction?.Forecasts.Select(forecast => forecast.Message) ?? []);
+        foreach (var line in lines.Append(scaling.Note).OfType<string>())
             run.Out.WriteLine($"  {line}");
         if (scaling.Decisions.Count > 0)
             run.Out.WriteLine("Decisions:");
