@@ -18,7 +18,10 @@ internal static class EventRules
 
     private static readonly ImmutableArray<string> LifecycleActions = ["create", "update", "remove"];
 
-    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, OfService);
+    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, OfService) with
+    {
+        Actions = [.. LifecycleActions, .. AutoscaleEvents.Actions],
+    };
 
     public static EventRule Nodes { get; } = Lifecycle<Node>(node => node.Description.Hostname, OfNode);
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Allocation;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
@@ -63,7 +64,7 @@ internal static class ClusterMapper
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem
             ? throw ApiException.Bad(problem)
-            : read;
+            : PrometheusSettings.Read(read, current);
     }
 
     private static SwarmSpecDto Write(ClusterSpec spec) => new()
