@@ -131,6 +131,9 @@ public sealed record ProxyRequest
     [Key(0)] public ProxyConfig? Config { get; init; }
 
     [Key(1)] public bool WantsTraffic { get; init; }
+
+    /// <summary>Requests <see cref="ProxyReport.Load"/>, which is much smaller than the traffic counters.</summary>
+    [Key(2)] public bool WantsLoad { get; init; }
 }
 
 /// <summary>The response to a <see cref="ProxyRequest"/>. Counters start at zero with the process.</summary>
@@ -157,6 +160,28 @@ public sealed record ProxyReport
 
     /// <summary>Tasks that the circuit breaker has ejected.</summary>
     [Key(7)] public ImmutableArray<TaskId> Ejected { get; init; } = [];
+
+    /// <summary>The services that have had requests. Null unless requested, and from an older proxy.</summary>
+    [Key(8)] public ProxyLoad? Load { get; init; }
+}
+
+[MessagePackObject]
+public sealed record ProxyLoad
+{
+    [Key(0)] public ImmutableArray<ServiceLoad> Services { get; init; } = [];
+}
+
+/// <summary>Requests that passed the access rules and rate limits. Redirects do not count.</summary>
+[MessagePackObject]
+public sealed record ServiceLoad
+{
+    [Key(0)] public required ServiceId Service { get; init; }
+
+    /// <summary>Counted on arrival. Restarts at zero if the service leaves the configuration and returns.</summary>
+    [Key(1)] public long Admitted { get; init; }
+
+    /// <summary>Includes held requests, WebSockets and streams.</summary>
+    [Key(2)] public int InFlight { get; init; }
 }
 
 /// <summary>Requests as their callers saw them, after retries.</summary>

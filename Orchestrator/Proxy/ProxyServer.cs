@@ -66,7 +66,7 @@ internal sealed class ProxyServer : IAsyncDisposable
     {
         if (request.Config is { } config)
             _state.Apply(config);
-        return _state.Report(request.WantsTraffic) with { Connections = _gateway.Count + _mesh.Count };
+        return _state.Report(request) with { Connections = _gateway.Count + _mesh.Count };
     }
 
     /// <summary>Stops listening, and completes when all connections have closed or the drain time is over.</summary>

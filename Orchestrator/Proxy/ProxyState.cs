@@ -33,10 +33,10 @@ internal sealed class ProxyState(string instance, TimeProvider time)
 
     public void CountUnrouted() => Interlocked.Increment(ref _unrouted);
 
-    public ProxyReport Report(bool withTraffic)
+    public ProxyReport Report(ProxyRequest request)
     {
         var table = _table;
-        var upstreams = withTraffic ? table.Upstreams.Values.ToArray() : [];
+        var upstreams = request.WantsTraffic ? table.Upstreams.Values.ToArray() : [];
         var now = time.GetTimestamp();
         return new ProxyReport
         {
@@ -47,6 +47,10 @@ internal sealed class ProxyState(string instance, TimeProvider time)
             Attempts = [.. upstreams.SelectMany(upstream => upstream.Counters.Attempts())],
             Ejected = [.. upstreams.SelectMany(upstream => upstream.Pool.Ejected(now))],
             Unrouted = Interlocked.Read(ref _unrouted),
+            Load = !request.WantsLoad ? null : new ProxyLoad
+            {
+                Services = [.. table.Upstreams.Values.Select(one => one.Load).Where(load => load.Admitted > 0)],
+            },
         };
     }
 }

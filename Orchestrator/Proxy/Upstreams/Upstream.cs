@@ -12,6 +12,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     private volatile BackendPool _pool = BackendPool.Empty;
     private volatile ClientRates? _rates;
     private int _active;
+    private long _admitted;
 
     public ProxyService Service => _service;
 
@@ -20,6 +21,11 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     public RetryBudget Budget { get; } = new();
 
     public UpstreamCounters Counters { get; } = new(service.Id);
+
+    public ServiceLoad Load => new()
+    {
+        Service = _service.Id, InFlight = Volatile.Read(ref _active), Admitted = Interlocked.Read(ref _admitted),
+    };
 
     public BasicLogins? Logins { get; private set; }
 
@@ -56,6 +62,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>A successful call must be followed by <see cref="Leave"/>.</summary>
     public bool TryEnter()
     {
+        Interlocked.Increment(ref _admitted);
         var max = _service.Http.Policy.MaxRequests;
         if (Interlocked.Increment(ref _active) <= max || max == 0)
             return true;
