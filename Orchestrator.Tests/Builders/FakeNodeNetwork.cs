@@ -33,6 +33,8 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public Action Changed { get; set; } = static () => { };
 
+    public ImmutableArray<ServiceId> TakeDemand() => [];
+
     /// <summary>What it takes is in force at once; else when the test calls <see cref="Enforce"/>.</summary>
     public bool IsQuick { get; set; } = true;
 

@@ -64,6 +64,7 @@ internal static partial class ProxyProgram
         if (options.Detaches)
             ShimProcess.Silence();
 
+        await using var demand = control.Demand = new DemandFeed(server.Held, time);
         using var ended = new CancellationTokenSource();
         List<Task> loops = [control.RunAsync(server.Respond, time, ended.Token)];
         if (log is not null)

@@ -2,7 +2,10 @@ using MessagePack;
 
 namespace Orchestrator.Model;
 
-/// <summary>A proxy on this node holds requests for these services, which have no ready task.</summary>
+/// <summary>
+/// A proxy on this node needs a task of each of these services, which may scale to zero: it holds requests for them, or
+/// has received the first one after a pause.
+/// </summary>
 [MessagePackObject]
 public sealed record ActivationRequest : AgentMessage
 {

@@ -19,6 +19,24 @@ public sealed record HttpService
     [Key(4)] public TrafficSplit? Split { get; init; }
 
     [Key(5)] public bool LogsRequests { get; init; }
+
+    /// <summary>Null unless the service may scale to zero.</summary>
+    [Key(6)] public HoldPolicy? Hold { get; init; }
+}
+
+/// <summary>Requests wait while no task accepts them. Limits count per node.</summary>
+[MessagePackObject]
+public sealed record HoldPolicy
+{
+    /// <summary>
+    /// A request after this time without one is reported to the leader at once. No idle time is shorter, so the leader
+    /// learns of every request that competes with scaling to zero.
+    /// </summary>
+    public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
+
+    [Key(0)] public TimeSpan Timeout { get; init; }
+
+    [Key(1)] public int MaxRequests { get; init; }
 }
 
 [MessagePackObject]

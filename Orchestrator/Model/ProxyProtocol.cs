@@ -134,6 +134,9 @@ public sealed record ProxyRequest
 
     /// <summary>Requests <see cref="ProxyReport.Load"/>, which is much smaller than the traffic counters.</summary>
     [Key(2)] public bool WantsLoad { get; init; }
+
+    /// <summary>The connection stays open, and receives reports with only <see cref="ProxyReport.Demand"/>.</summary>
+    [Key(3)] public bool WatchesDemand { get; init; }
 }
 
 /// <summary>The response to a <see cref="ProxyRequest"/>. Counters start at zero with the process.</summary>
@@ -163,6 +166,9 @@ public sealed record ProxyReport
 
     /// <summary>The services that have had requests. Null unless requested, and from an older proxy.</summary>
     [Key(8)] public ProxyLoad? Load { get; init; }
+
+    /// <summary>See <see cref="ActivationRequest"/>.</summary>
+    [Key(9)] public ImmutableArray<ServiceId> Demand { get; init; } = [];
 }
 
 [MessagePackObject]

@@ -14,8 +14,11 @@ public interface INodeNetwork
     /// <summary>Number of the last <see cref="NetworkSet"/> that is in force here with all before it.</summary>
     ulong InForce { get; }
 
-    /// <summary>Told when <see cref="Description"/> or <see cref="InForce"/> is another one.</summary>
+    /// <summary>Called when <see cref="Description"/> or <see cref="InForce"/> changes, or there is demand.</summary>
     Action Changed { get; set; }
+
+    /// <returns>the services for an <see cref="ActivationRequest"/> that proxies reported since the last call</returns>
+    ImmutableArray<ServiceId> TakeDemand();
 
     /// <summary>The managers' newest word. Returns at once; a complete set begins a new count.</summary>
     void Take(NetworkSet set);

@@ -34,6 +34,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Signal _keep;
     private readonly Signal _hurry;
     private readonly Signal _proxy;
+    private readonly DemandWatch _demand;
     private readonly ViewFile _saved;
     private readonly ClientNamespaces _namespaces;
     private readonly SemaphoreSlim _working = new(1);
@@ -59,6 +60,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         (_settings, _time, _logger) = (settings, time, loggers.CreateLogger<NodeNetwork>());
         _programs = new NetworkPrograms(time);
         (_signal, _keep, _hurry, _proxy) = (new Signal(time), new Signal(time), new Signal(time), new Signal(time));
+        _demand = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
         _saved = new ViewFile(settings);
         _namespaces = new ClientNamespaces(settings.NamesFile);
         _description = new NodeNetworking
@@ -90,8 +92,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             else
                 SetMissing(_logger, set.AppliesTo, _wishes.View.Number);
         }
+        if (_demand.IsUrgent)
+            _hurry.Set();
         _signal.Set();
     }
+
+    public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
 
     public RoutedNetwork? Find(NetworkId id)
     {
@@ -112,7 +118,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         Task[] loops = [CarryAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token)];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
-        await Task.WhenAll(loops);
+        await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll([.. loops, _demand.EndAsync()]);
     }
 
     public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
@@ -284,6 +291,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 continue;
             var mesh = proxy.Mesh;
             await proxy.ApplyAsync(routed.Wishes, ct);
+            await _demand.FollowAsync(proxy.Holding, ct);
             if (!ReferenceEquals(mesh, proxy.Mesh))
             {
                 _hurry.Set();

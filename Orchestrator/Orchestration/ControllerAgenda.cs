@@ -31,6 +31,13 @@ internal sealed class ControllerAgenda(IController controller, Func<double> chan
         _before = change.Snapshot;
     }
 
+    /// <inheritdoc cref="IController.Request"/>
+    public void Request(string key, DateTimeOffset now)
+    {
+        controller.Request(key);
+        _queue.Add(key, now);
+    }
+
     public IReadOnlyList<string> TakeDue(DateTimeOffset now) => _queue.TakeDue(now);
 
     /// <param name="context">its time is that of the host, which the state's moments are of</param>

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
@@ -18,23 +19,36 @@ public sealed record ControllerContext(
 /// </summary>
 public sealed partial class ControllerLoop(IController controller, ControllerContext context, ILogger logger)
 {
+    private const int MaxRequests = 10_000;
+
+    private readonly Channel<string> _requests = Channel.CreateBounded<string>(MaxRequests);
     private readonly ControllerAgenda _agenda = new(controller, context.Chance);
     private readonly SteadyClock _clock = new(context.Time);
     private readonly KeyValuePair<string, object?> _label = Instruments.Label("controller", controller.Name);
+
+    /// <summary>See <see cref="IController.Request"/>. From any thread; dropped if too many are waiting.</summary>
+    public void Request(string key) => _requests.Writer.TryWrite(key);
 
     public async Task RunAsync(CancellationToken ct)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await using var watch = context.Store.WatchAsync(after: 0, life.Token).GetAsyncEnumerator(life.Token);
         var next = watch.MoveNextAsync().AsTask();
+        var requested = _requests.Reader.WaitToReadAsync(life.Token).AsTask();
         try
         {
             while (true)
             {
-                if (await HasChangeAsync(next, ct))
+                if (await HasChangeAsync(next, requested, ct))
                 {
                     _agenda.Follow(watch.Current, _clock.Now);
                     next = watch.MoveNextAsync().AsTask();
+                }
+                if (requested.IsCompleted)
+                {
+                    for (var left = _requests.Reader.Count; left > 0 && _requests.Reader.TryRead(out var key); left--)
+                        _agenda.Request(key, _clock.Now);
+                    requested = _requests.Reader.WaitToReadAsync(life.Token).AsTask();
                 }
                 await WorkAsync(ct);
             }
@@ -47,19 +61,19 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         }
     }
 
-    /// <summary>Waits for the next change, or until a key is due (false).</summary>
-    private async Task<bool> HasChangeAsync(Task<bool> next, CancellationToken ct)
+    /// <summary>Waits for the next change, or until a key is due or requested (false).</summary>
+    private async Task<bool> HasChangeAsync(Task<bool> next, Task requested, CancellationToken ct)
     {
-        if (_agenda.NextDue is not { } due)
-            return await next;
-        var wait = due - _clock.Now;
-        if (next.IsCompleted || wait <= TimeSpan.Zero)
-            return next.IsCompleted && await next;
-        using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var first = await Task.WhenAny(next, Task.Delay(wait, context.Time, timer.Token));
-        await timer.CancelAsync();
+        if (_agenda.NextDue - _clock.Now is not { } wait)
+            await Task.WhenAny(next, requested);
+        else if (!next.IsCompleted && wait > TimeSpan.Zero)
+        {
+            using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            await Task.WhenAny(next, requested, Task.Delay(wait, context.Time, timer.Token));
+            await timer.CancelAsync();
+        }
         ct.ThrowIfCancellationRequested();
-        return first == next && await next;
+        return next.IsCompleted && await next;
     }
 
     private async Task WorkAsync(CancellationToken ct)

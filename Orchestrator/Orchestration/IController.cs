@@ -22,6 +22,11 @@ public interface IController
 
     /// <summary>Decides for one key. Parts are proposed independently of each other, each as a whole.</summary>
     ControllerDecision Decide(ReconcileContext context, string key);
+
+    /// <summary>Something other than the state needs a decision for the key. <see cref="Decide"/> follows.</summary>
+    void Request(string key)
+    {
+    }
 }
 
 public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateTimeOffset? WakeAt)

@@ -23,21 +23,16 @@ internal sealed class ControlSocket : IDisposable
         File.Move(temporary, path, overwrite: true);
     }
 
+    /// <summary>Takes over the connections that watch demand.</summary>
+    public DemandFeed? Demand { get; set; }
+
     /// <summary>Completes when cancelled.</summary>
     public async Task RunAsync(Func<ProxyRequest, ProxyReport> respond, TimeProvider time, CancellationToken ct)
     {
         while (!ct.IsCancellationRequested)
             try
             {
-                await using var stream = new NetworkStream(await _socket.AcceptAsync(ct), ownsSocket: true);
-                using var limit = new CancellationTokenSource(Limit, time);
-                var request = await FrameStream.ReadFrameAsync<ProxyRequest>(
-                    stream, ProxyFiles.MaxFrameBytes, limit.Token);
-
-                // Socket completions run on the threads that poll all sockets, which a large table would stall.
-                await Task.Yield();
-                if (request is not null)
-                    await FrameStream.WriteFrameAsync(stream, respond(request), limit.Token);
+                await ServeAsync(new NetworkStream(await _socket.AcceptAsync(ct), ownsSocket: true), respond, time);
             }
             catch (SocketException)
             {
@@ -50,4 +45,29 @@ internal sealed class ControlSocket : IDisposable
     }
 
     public void Dispose() => _socket.Dispose();
+
+    private async Task ServeAsync(NetworkStream stream, Func<ProxyRequest, ProxyReport> respond, TimeProvider time)
+    {
+        var isKept = false;
+        try
+        {
+            using var limit = new CancellationTokenSource(Limit, time);
+            var request = await FrameStream.ReadFrameAsync<ProxyRequest>(stream, ProxyFiles.MaxFrameBytes, limit.Token);
+
+            // Socket completions run on the threads that poll all sockets, which a large table would stall.
+            await Task.Yield();
+            if (request is { WatchesDemand: true } && Demand is { } feed)
+            {
+                await feed.ReplaceAsync(stream);
+                isKept = true;
+            }
+            else if (request is not null)
+                await FrameStream.WriteFrameAsync(stream, respond(request), limit.Token);
+        }
+        finally
+        {
+            if (!isKept)
+                await stream.DisposeAsync();
+        }
+    }
 }

@@ -70,6 +70,9 @@ internal sealed class Exchange
     /// <summary>The task of the last attempt.</summary>
     public Backend? Backend { get; set; }
 
+    /// <summary>Null unless the request has had to wait for a task.</summary>
+    public RequestHold? Hold { get; set; }
+
     public int Attempts { get; set; }
 
     public int Status { get; private set; }
@@ -101,6 +104,7 @@ internal sealed class Exchange
     {
         _http.Uninitialize();
         Target = ForwardedTarget = "";
+        Hold = null;
         (Upstream, Route, Caller, Alias, Backend, User, Error) = (null, null, null, null, null, null, null);
         (Attempts, Status, IsFromTrustedProxy, HasFailedLate, IsLimited) = (0, 0, false, false, false);
     }
@@ -113,6 +117,7 @@ internal sealed class Exchange
     public void Respond(int status)
     {
         (Status, _responded) = (status, Time.GetTimestamp());
+        Hold?.Release();
         if (Route is null)
             return;
         foreach (var header in Route.Policy.ResponseHeaders)

@@ -31,6 +31,16 @@ internal sealed record LocalReply(int Status, string Text)
         Header = ("Retry-After", "1"), IsLimit = true,
     };
 
+    public static readonly LocalReply TooManyHeld = new(503, "too many requests are waiting for a task")
+    {
+        Header = ("Retry-After", "5"), IsLimit = true,
+    };
+
+    public static readonly LocalReply HoldTimeout = new(504, "no task became ready in time")
+    {
+        Header = ("Retry-After", "5"),
+    };
+
     public (string Name, string Value)? Header { get; init; }
 
     public bool Closes { get; init; }

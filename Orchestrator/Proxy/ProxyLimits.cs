@@ -17,6 +17,12 @@ internal sealed record ProxyLimits
     /// <summary>Connections that have not yet sent the headers of a request. A further one closes the oldest.</summary>
     public int PendingConnections { get; init; } = 2048;
 
+    /// <summary>Requests that wait for a task, of all services.</summary>
+    public int HeldRequests { get; init; } = 10_000;
+
+    /// <summary>What the bodies of held requests may buffer. One service may use half of it.</summary>
+    public long HeldBodyBytes { get; init; } = 512 * 1024 * 1024;
+
     /// <summary>For each of the first bytes, the TLS handshake and the headers of a request.</summary>
     public TimeSpan HeadersTimeout { get; init; } = TimeSpan.FromSeconds(15);
 

@@ -42,6 +42,7 @@ internal sealed class ProxyServer : IAsyncDisposable
     {
         (_listeners, _state, _limits, _time) = (listeners, state, limits, time);
         (_gateway, _mesh) = (new(state, limits, time), new(state, limits, time));
+        Held = new HeldRequests(limits, time);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
         builder.Services.Configure<SocketTransportOptions>(transport =>
@@ -56,9 +57,11 @@ internal sealed class ProxyServer : IAsyncDisposable
         _server = _services.Services.GetRequiredService<IServer>();
     }
 
+    public HeldRequests Held { get; }
+
     public Task StartAsync(AccessLogWriter? log)
     {
-        var forwarder = new RetryingForwarder(_services.Services.GetRequiredService<IHttpForwarder>());
+        var forwarder = new RetryingForwarder(_services.Services.GetRequiredService<IHttpForwarder>(), Held);
         return _server.StartAsync(new ProxyApplication(_state, forwarder, log, _limits, _time), default);
     }
 
@@ -97,6 +100,7 @@ internal sealed class ProxyServer : IAsyncDisposable
         limits.MaxRequestHeadersTotalSize = limits.Http2.MaxRequestHeaderFieldSize = ProxyLimits.HeaderBytes;
         limits.MaxRequestHeaderCount = ProxyLimits.HeaderCount;
         limits.Http2.MaxStreamsPerConnection = ProxyLimits.StreamsPerConnection;
+        limits.Http2.InitialStreamWindowSize = RequestHold.MaxBufferedBytes;
         limits.Http2.InitialConnectionWindowSize = 8 * limits.Http2.InitialStreamWindowSize; // for stalled uploads
         limits.RequestHeadersTimeout = _limits.HeadersTimeout;
         limits.KeepAliveTimeout = _limits.KeepAliveTimeout;

@@ -23,6 +23,27 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
     public Task<ProxyReport?> SendAsync(int pid, ProxyRequest request, CancellationToken ct) =>
         SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
 
+    /// <summary>Completes when cancelled, when the proxy exits, or at once if it is too old to hold requests.</summary>
+    public async Task WatchDemandAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
+    {
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(
+                new UnixDomainSocketEndPoint(Path.Combine(directory, ProxyFiles.Socket(pid))), ct);
+            await using var stream = new NetworkStream(socket);
+            await FrameStream.WriteFrameAsync(stream, new ProxyRequest { WatchesDemand = true }, ct);
+            while (await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, ct)
+                is { Demand.IsEmpty: false } report)
+                received(report.Demand);
+        }
+        catch (Exception e) when (e is IOException or SocketException or InvalidDataException
+            or OperationCanceledException)
+        {
+            // The caller connects again if the proxy still runs.
+        }
+    }
+
     private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Limit, time);

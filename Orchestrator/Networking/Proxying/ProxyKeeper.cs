@@ -48,6 +48,9 @@ internal sealed partial class ProxyKeeper(
     /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
     internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
 
+    /// <summary>The process ids of the proxies as of the last configuration; empty unless they hold requests.</summary>
+    internal ImmutableArray<int> Holding { get; private set; } = [];
+
     /// <summary>Adopts the mesh of the proxies that outlived the previous daemon, so that its rules stay.</summary>
     internal async Task AdoptAsync(CancellationToken ct)
     {
@@ -76,6 +79,7 @@ internal sealed partial class ProxyKeeper(
         {
             if (!_isRemoved)
                 Report(await ReconcileAsync(desired, ct));
+            Holding = _config.Services.Any(one => one.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {

@@ -11,7 +11,7 @@ internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> 
 
     public MeshAlias Alias => alias;
 
-    /// <summary>Each service gets requests in proportion to its ready tasks.</summary>
+    /// <summary>Each service gets requests in proportion to its ready tasks. Without any, one is woken.</summary>
     public Upstream Choose(string client)
     {
         var tasks = 0;
@@ -22,6 +22,6 @@ internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> 
         foreach (var upstream in upstreams)
             if ((index -= upstream.Service.Tasks.Length) < 0)
                 return upstream;
-        return upstreams[0];
+        return upstreams.FirstOrDefault(upstream => upstream.Service.Http.Hold is not null) ?? upstreams[0];
     }
 }

@@ -32,6 +32,9 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>The request is idempotent and has no body.</summary>
     public bool IsRepeatable { get; private set; }
 
+    /// <summary>The request cannot be sent again.</summary>
+    public bool HasReadBody => _body?.WasRead == true;
+
     public TimeSpan Duration => exchange.Time.GetElapsedTime(_startedAt);
 
     /// <summary>Set if the response was withheld in favour of a retry on this task.</summary>
@@ -67,7 +70,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         var hasBody = exchange.Http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody;
         var isIdempotent = HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method)
             || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
-        (_tried, _body, IsRepeatable) = (null, null, isIdempotent && !hasBody);
+        (_body, IsRepeatable) = (null, isIdempotent && !hasBody);
         IsGrpc = hasBody && HttpProtocol.IsHttp2(request.Protocol) && IsGrpcType(request.ContentType);
         ForwardingHeaders.RemoveForged(exchange);
 
@@ -76,7 +79,14 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             request.Body = _body = new TimedRequestBody(request.Body, Deadline);
         else if (!isIdempotent && !HttpMethods.IsConnect(method))
             request.ContentLength = 0;
-        var (pool, query) = (exchange.Upstream!.Pool, Query(exchange.BeganAt));
+        return ChooseFirst(exchange.BeganAt);
+    }
+
+    /// <returns>any task, also one that was tried before; null if none is ready</returns>
+    public Backend? ChooseFirst(long now)
+    {
+        _tried = null;
+        var (pool, query) = (exchange.Upstream!.Pool, Query(now));
         var sticky = StickyCookies.Read(exchange) is { } hash ? pool.Sticky(hash, query) : null;
         _isSticky = sticky is not null;
         return sticky ?? pool.Choose(query, evenEjected: true);
@@ -85,8 +95,17 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public void Start(Backend backend)
     {
         (exchange.Backend, Next, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
-        _startedAt = exchange.Attempts++ == 0 ? exchange.BeganAt : exchange.Time.GetTimestamp();
+        _startedAt = exchange.Attempts++ == 0 && exchange.Hold is null
+            ? exchange.BeganAt
+            : exchange.Time.GetTimestamp();
         backend.Breaker.Choose(_startedAt);
+    }
+
+    /// <summary>Whether there is a task that this request has not tried.</summary>
+    public bool HasAlternative()
+    {
+        (_tried ??= []).Add(exchange.Backend!);
+        return exchange.Upstream!.Pool.Choose(Query(exchange.Time.GetTimestamp()), evenEjected: true) is not null;
     }
 
     /// <param name="wasSent">the task may have received the request</param>
@@ -95,7 +114,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     {
         // One error must not move a session, which another task does not have.
         var upstream = exchange.Upstream!;
-        if (exchange.Attempts > upstream.Service.Http.Policy.Retries || _body?.WasRead == true
+        if (exchange.Attempts > upstream.Service.Http.Policy.Retries || HasReadBody
             || (wasSent && (!IsRepeatable || _isSticky)))
             return null;
         (_tried ??= []).Add(exchange.Backend!);

@@ -7,7 +7,7 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Orchestrator.Proxy.Upstreams;
 
 /// <summary>Forwards a request of the gateway or the mesh under its service's policy.</summary>
-internal sealed class RetryingForwarder(IHttpForwarder forwarder)
+internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
 {
     /// <summary>An error code of HTTP/2.</summary>
     private const int RefusedStream = 7;
@@ -23,6 +23,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder)
     public async ValueTask<LocalReply?> ForwardAsync(Exchange exchange)
     {
         var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
+        var hold = upstream.Service.Http.Hold;
+        if (hold is not null && upstream.EndsQuiet(exchange.BeganAt))
+            held.Announce(upstream.Service.Id);
         if (!upstream.TryEnter())
             return LocalReply.Overloaded;
         try
@@ -33,8 +36,16 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder)
             // In the mesh, a caller that speaks HTTP/2 knows that the tasks do.
             var isHttp2 = attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(http.Request.Protocol));
             var reply = LocalReply.NoTask;
-            while (backend is not null)
+            var mayHold = hold is not null;
+            while (backend is not null || mayHold)
             {
+                if (backend is null)
+                {
+                    if ((exchange.Hold ??= RequestHold.TryBegin(exchange, held, hold!)) is not { } waiting)
+                        return LocalReply.TooManyHeld;
+                    if ((backend = await waiting.WaitAsync(wasRefused: reply == LocalReply.ConnectFailed)) is null)
+                        return waiting.Refusal;
+                }
                 attempt.Start(backend);
                 ForwarderError? error = null;
                 try
@@ -59,18 +70,25 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder)
                     return null;
                 }
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
-                Record(exchange, backend, reply);
+
+                // The only task may not listen yet, or may just have left. That is not a failure.
+                mayHold = hold is not null && reply == LocalReply.ConnectFailed && !attempt.HasReadBody;
+                if (!mayHold || attempt.HasAlternative())
+                    Record(exchange, backend, reply);
                 if (http.Response.HasStarted || (reply is null && attempt.Next is null))
                     return EndResponse(exchange, reply);
                 backend = attempt.Next ?? (reply!.Status >= StatusCodes.Status500InternalServerError
                     ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed)
                     : null);
+                if (backend is null && mayHold)
+                    exchange.Attempts--;
                 http.Response.Clear();
             }
             return reply;
         }
         finally
         {
+            exchange.Hold?.Release();
             upstream.Leave();
         }
     }

@@ -11,6 +11,9 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     private volatile ProxyService _service = service;
     private volatile BackendPool _pool = BackendPool.Empty;
     private volatile ClientRates? _rates;
+    private volatile bool _isClosed;
+    private TaskCompletionSource? _changed;
+    private long _quietAt = long.MinValue;
     private int _active;
     private long _admitted;
 
@@ -26,6 +29,19 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     {
         Service = _service.Id, InFlight = Volatile.Read(ref _active), Admitted = Interlocked.Read(ref _admitted),
     };
+
+    /// <summary>The service has left the configuration.</summary>
+    public bool IsClosed => _isClosed;
+
+    /// <summary>Completes with the next configuration.</summary>
+    public Task NextChange
+    {
+        get
+        {
+            var created = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return (Interlocked.CompareExchange(ref _changed, created, null) ?? created).Task;
+        }
+    }
 
     public BasicLogins? Logins { get; private set; }
 
@@ -46,14 +62,21 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
             ],
             next, time.GetTimestamp());
         before.CloseExcept(_pool);
+        Interlocked.Exchange(ref _changed, null)?.SetResult();
     }
 
     public void Close()
     {
         var before = _pool;
-        _pool = BackendPool.Empty;
+        (_pool, _isClosed) = (BackendPool.Empty, true);
         before.CloseExcept(_pool);
+        Interlocked.Exchange(ref _changed, null)?.SetResult();
     }
+
+    /// <summary>Records a request.</summary>
+    /// <returns>whether it is the first one for <see cref="HoldPolicy.QuietTime"/></returns>
+    public bool EndsQuiet(long now) => Interlocked.Exchange(
+        ref _quietAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
 
     /// <returns>null if the request is within the limit</returns>
     public LocalReply? LimitRate(string client, long now) =>
