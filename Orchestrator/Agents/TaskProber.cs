@@ -78,7 +78,10 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         };
         var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
         var subject = new Subject(
-            container.StartedAt ?? agent.Now, probe => call.AskAsync(probe, container, address, ct));
+            container.StartedAt ?? agent.Now, probe => call.AskAsync(probe, container, address, ct))
+        {
+            Urgency = ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default,
+        };
         if (!hasStarted && ServiceOptions.Startup.Read(labels) is { } startup)
         {
             if (!await AwaitStartupAsync(startup, subject, ct))
@@ -111,7 +114,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
                 return false;
             }
             var due = probe.Times.Interval - (agent.Now - countedAt);
-            var pause = QuickPauseOf(probe, course, agent.Now);
+            var pause = QuickPauseOf(probe, subject, agent.Now);
             await LongWait.DelayAsync(due > TimeSpan.Zero ? Shorter(due, pause) : pause, agent.Clock, ct);
         }
     }
@@ -130,7 +133,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
         {
             if (!isFirst)
-                await LongWait.DelayAsync(PauseOf(kind, probe, course, agent.Now), agent.Clock, ct);
+                await LongWait.DelayAsync(PauseOf(kind, probe, course, subject, agent.Now), agent.Clock, ct);
             var answer = await subject.Ask(probe);
             if (answer.IsYes is not { } isYes)
             {
@@ -152,17 +155,18 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     }
 
     /// <summary>Whoever waits for a task that starts wants to know soon; later nothing is in a hurry.</summary>
-    private static TimeSpan PauseOf(ProbeOptions kind, TaskProbe probe, HealthCourse course, DateTimeOffset now)
+    private static TimeSpan PauseOf(
+        ProbeOptions kind, TaskProbe probe, HealthCourse course, Subject subject, DateTimeOffset now)
     {
         var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
-        return isAwaited && course.Successes == 0 ? QuickPauseOf(probe, course, now) : probe.Times.Interval;
+        return isAwaited && course.Successes == 0 ? QuickPauseOf(probe, subject, now) : probe.Times.Interval;
     }
 
-    private static TimeSpan QuickPauseOf(TaskProbe probe, HealthCourse course, DateTimeOffset now)
+    private static TimeSpan QuickPauseOf(TaskProbe probe, Subject subject, DateTimeOffset now)
     {
         var least = probe.Way is ProbeWay.Command or ProbeWay.Exec ? CommandPause : QuickPause;
-        var pause = (now - course.StartedAt) / 10;
-        return pause < least ? Shorter(least, probe.Times.Interval) : Shorter(pause, probe.Times.Interval);
+        var age = now - subject.StartedAt;
+        return Shorter(age / 10 < least || age < subject.Urgency ? least : age / 10, probe.Times.Interval);
     }
 
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
@@ -173,5 +177,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
             : IPAddress.Loopback;
 
     /// <summary>One run of a container.</summary>
-    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeAnswer>> Ask);
+    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeAnswer>> Ask)
+    {
+        /// <summary>For this time after the start, held requests may be waiting for the task.</summary>
+        public TimeSpan Urgency { get; init; }
+    }
 }

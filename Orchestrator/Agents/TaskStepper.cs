@@ -216,7 +216,7 @@ public static class TaskStepper
             return new Step.Report(status);
         if (question is null)
             return PortDetector.Next(task, seen, now) ?? new Step.Wait(null);
-        var next = seen.ProbedAt!.Value + PauseAfter(now - StartOf(task, running));
+        var next = seen.ProbedAt!.Value + PauseAfter(task, now - StartOf(task, running));
         return next > now
             ? new Step.Wait(next) { IsWatching = true }
             : question;
@@ -270,8 +270,9 @@ public static class TaskStepper
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
         running.StartedAt ?? task.Status.Timestamp;
 
-    /// <summary>Most programs listen soon; for the others a later look is early enough.</summary>
-    private static TimeSpan PauseAfter(TimeSpan age) => age / 10 > FirstPause ? age / 10 : FirstPause;
+    /// <summary>Most programs listen soon. The pause grows for the others, unless requests may be held.</summary>
+    private static TimeSpan PauseAfter(TaskRecord task, TimeSpan age) =>
+        age / 10 > FirstPause && !ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels) ? age / 10 : FirstPause;
 
     private static Step.Stop Stop(TaskRecord task) => new(task.ContainerId, task.Grace, Unhealthy: false);
 

@@ -24,6 +24,16 @@ public sealed record DetectedPorts
     public override int GetHashCode() => HashCode.Combine(Exposed, Listening.Length);
 }
 
+/// <summary>The port on which a service's tasks listened before it was scaled to zero.</summary>
+[MessagePackObject]
+public sealed record RememberedPort
+{
+    /// <summary>The <see cref="Service.TemplateRevision"/> of those tasks.</summary>
+    [Key(0)] public ulong Revision { get; init; }
+
+    [Key(1)] public int Port { get; init; }
+}
+
 /// <summary>Whether a node reports the <see cref="DetectedPorts"/> of a task.</summary>
 public enum PortDetection
 {

@@ -37,6 +37,9 @@ internal static class StartGate
     {
         if (condition == StartCondition.Completed && service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;
+        // It was ready when it was scaled to zero, and only a request brings it back.
+        if (condition != StartCondition.Completed && ActivationOptions.IsIdle(service.Spec))
+            return true;
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && (condition == StartCondition.Completed || task.Status.State.IsTerminal()
                 || !NodeFitness.IsLost(state, task)));

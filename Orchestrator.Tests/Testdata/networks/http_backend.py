@@ -3,10 +3,11 @@
 /ok          "ok"
 /sleep?N     "slept" after N seconds
 /sleeping    the number of such requests in progress
+/started     the Unix time at which it began to listen
 /ws          a WebSocket that echoes messages of up to 125 bytes
 other paths  JSON with the task's name (variable WHO), the peer's address and the request headers in lower case
 
-The variable STATUS sets the status of all responses.
+The variable STATUS sets the status of all responses, and DELAY the seconds before it listens.
 """
 
 import asyncio
@@ -15,9 +16,11 @@ import hashlib
 import json
 import os
 import signal
+import time
 
 WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 sleeping = set()
+started = []
 
 
 async def echo(reader, writer, key):
@@ -36,6 +39,8 @@ async def body_for(target, headers, writer):
     path, _, query = target.partition("?")
     if path == "/ok":
         return "ok"
+    if path == "/started":
+        return str(started[0])
     if path == "/sleeping":
         return str(len(sleeping))
     if path == "/sleep":
@@ -68,7 +73,9 @@ async def handle(reader, writer):
 
 
 async def serve():
+    await asyncio.sleep(float(os.environ.get("DELAY", "0")))
     server = await asyncio.start_server(handle, None, 8080, backlog=4096)
+    started.append(time.time())
     await server.serve_forever()
 
 

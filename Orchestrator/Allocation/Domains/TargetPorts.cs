@@ -21,7 +21,7 @@ internal static class TargetPorts
     /// <summary>The same for all tasks of one revision.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision) =>
         service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty ? PortDetection.None
-        : !NeedsDetection(service.Spec) ? PortDetection.Observed
+        : !NeedsDetection(service.Spec) || Remembered(service, revision) > 0 ? PortDetection.Observed
         // Not in a rollback, which must also restore tasks whose port was never clear.
         : revision == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused } ? PortDetection.Required
@@ -34,6 +34,21 @@ internal static class TargetPorts
             .. GatewayOptions.Domains.Of(spec).Select(route => route.Port).Append(IsNeeded(spec) ? Declared(spec) : 0)
                 .Concat(HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort)).Where(port => port > 0).Distinct(),
         ];
+
+    /// <summary>The ports on which a new task should listen before it receives requests.</summary>
+    public static ImmutableArray<int> Expected(Service service) =>
+        Remembered(service, service.TemplateRevision) is > 0 and var port
+            ? AllDeclared(service.Spec).Add(port)
+            : AllDeclared(service.Spec);
+
+    /// <summary>For a service that is scaled to zero: a held request would otherwise wait for the detection.</summary>
+    /// <returns>null unless the port is known only from the sockets of the current tasks</returns>
+    public static RememberedPort? ToRemember(StateSnapshot state, Service service) =>
+        NeedsDetection(service.Spec) && state.TasksOf(service.Id).Values.FirstOrDefault(task =>
+            task.Revision == service.TemplateRevision && task.Status is { Serves: true, Detected.Exposed: 0 }) is { } one
+        && Detected(state, one) is > 0 and var port
+            ? new RememberedPort { Revision = one.Revision, Port = port }
+            : null;
 
     /// <returns>0 if the spec does not determine the port</returns>
     public static int Declared(ServiceSpec spec) =>
@@ -49,7 +64,9 @@ internal static class TargetPorts
         if (state.Service(task.ServiceId) is not { } service || !IsNeeded(service.Spec))
             return 0;
         if (task.Revision == service.TemplateRevision)
-            return Declared(service.Spec) is > 0 and var port ? port : Detected(state, task);
+            return Declared(service.Spec) is > 0 and var port ? port
+                : task.Status.Detected is null ? Remembered(service, task.Revision)
+                : Detected(state, task);
         // An update may change the program and its port together: old tasks keep the port of their program.
         return Declared(LastSpecOfProgram(state, task)) is > 0 and var earlier ? earlier
             : Detected(state, task) is > 0 and var found ? found
@@ -66,6 +83,9 @@ internal static class TargetPorts
             .SelectMany(one => (one.Status.Detected?.Listening ?? []).Select(port => (one.Revision, Port: port)))
             .Distinct().Order()
             .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
+
+    private static int Remembered(Service service, ulong revision) =>
+        service.IdlePort is { } known && known.Revision == revision && NeedsDetection(service.Spec) ? known.Port : 0;
 
     private static int Detected(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
     {

@@ -6,6 +6,10 @@ namespace Orchestrator.Api.Contracts;
 public sealed record RouteDto
 {
     public const string Ready = "ready";
+
+    /// <summary>The service is scaled to zero, and the next request starts a task.</summary>
+    public const string Idle = "idle";
+
     public const string NoReadyTask = "no ready task";
     public const string PortUnknown = "port unknown";
     public const string PortAmbiguous = "port ambiguous";
@@ -41,7 +45,7 @@ public sealed record RouteDto
 
     public string Status { get; set; } = "";
 
-    /// <summary>The cause and its remedy; null if the route is ready.</summary>
+    /// <summary>The cause and its remedy; null if the route is ready or idle.</summary>
     public string? Message { get; set; }
 }
 

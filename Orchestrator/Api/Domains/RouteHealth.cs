@@ -56,7 +56,7 @@ internal sealed class RouteHealth
 
     public RouteProblem? OfBackend(HttpRoute route)
     {
-        if (route.RedirectTo.Length > 0)
+        if (route.RedirectTo.Length > 0 || ActivationOptions.IsIdle(_service.Spec))
             return null;
         if (ReadyTasksOf(route) > 0)
             return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)

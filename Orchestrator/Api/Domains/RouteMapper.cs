@@ -36,7 +36,10 @@ internal static class RouteMapper
                     CertificateSource.Secret => "secret",
                 },
                 ReadyTasks = health.ReadyTasksOf(route),
-                Status = problem?.Status ?? RouteDto.Ready,
+                Status = problem?.Status
+                    ?? (route.RedirectTo.Length == 0 && ActivationOptions.IsIdle(service.Spec)
+                        ? RouteDto.Idle
+                        : RouteDto.Ready),
                 Message = problem is null ? null : $"{problem.Cause}: {problem.Remedy}",
             };
         });
