@@ -38,7 +38,7 @@ internal static class StartGate
         if (condition == StartCondition.Completed && service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;
         // It was ready when it was scaled to zero, and only a request brings it back.
-        if (condition != StartCondition.Completed && ActivationOptions.IsIdle(service.Spec))
+        if (condition != StartCondition.Completed && state.IsIdle(service))
             return true;
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && (condition == StartCondition.Completed || task.Status.State.IsTerminal()

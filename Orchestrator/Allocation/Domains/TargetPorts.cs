@@ -21,11 +21,17 @@ internal static class TargetPorts
     /// <summary>The same for all tasks of one revision.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision) =>
         service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty ? PortDetection.None
-        : !NeedsDetection(service.Spec) || Remembered(service, revision) > 0 ? PortDetection.Observed
+        : !NeedsDetection(service.Spec) ? PortDetection.Observed
         // Not in a rollback, which must also restore tasks whose port was never clear.
         : revision == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused } ? PortDetection.Required
         : PortDetection.Reported;
+
+    /// <summary>A task whose port is remembered does not wait for the detection.</summary>
+    public static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) =>
+        state.Service(task.ServiceId) is { } service && Remembered(state, service, task.Revision) > 0
+            ? PortDetection.Observed
+            : DetectionOf(state.Service(task.ServiceId), task.Revision);
 
     /// <summary>The declared ports that receive requests from the proxy.</summary>
     public static ImmutableArray<int> AllDeclared(ServiceSpec spec) =>
@@ -36,19 +42,20 @@ internal static class TargetPorts
         ];
 
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
-    public static ImmutableArray<int> Expected(Service service) =>
-        Remembered(service, service.TemplateRevision) is > 0 and var port
+    public static ImmutableArray<int> Expected(StateSnapshot state, Service service) =>
+        Remembered(state, service, service.TemplateRevision) is > 0 and var port
             ? AllDeclared(service.Spec).Add(port)
             : AllDeclared(service.Spec);
 
     /// <summary>For a service that is scaled to zero: a held request would otherwise wait for the detection.</summary>
     /// <returns>null unless the port is known only from the sockets of the current tasks</returns>
     public static RememberedPort? ToRemember(StateSnapshot state, Service service) =>
-        NeedsDetection(service.Spec) && state.TasksOf(service.Id).Values.FirstOrDefault(task =>
-            task.Revision == service.TemplateRevision && task.Status is { Serves: true, Detected.Exposed: 0 }) is { } one
-        && Detected(state, one) is > 0 and var port
-            ? new RememberedPort { Revision = one.Revision, Port = port }
-            : null;
+    (
+        from task in state.TasksOf(service.Id).Values
+        where task.Revision == service.TemplateRevision && task.Status is { Serves: true, Detected.Exposed: 0 }
+        let port = Detected(state, task)
+        where port > 0 && NeedsDetection(service.Spec)
+        select new RememberedPort { Revision = task.Revision, Port = port }).FirstOrDefault();
 
     /// <returns>0 if the spec does not determine the port</returns>
     public static int Declared(ServiceSpec spec) =>
@@ -65,7 +72,7 @@ internal static class TargetPorts
             return 0;
         if (task.Revision == service.TemplateRevision)
             return Declared(service.Spec) is > 0 and var port ? port
-                : task.Status.Detected is null ? Remembered(service, task.Revision)
+                : task.Status.Detected is null ? Remembered(state, service, task.Revision)
                 : Detected(state, task);
         // An update may change the program and its port together: old tasks keep the port of their program.
         return Declared(LastSpecOfProgram(state, task)) is > 0 and var earlier ? earlier
@@ -84,8 +91,10 @@ internal static class TargetPorts
             .Distinct().Order()
             .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
 
-    private static int Remembered(Service service, ulong revision) =>
-        service.IdlePort is { } known && known.Revision == revision && NeedsDetection(service.Spec) ? known.Port : 0;
+    private static int Remembered(StateSnapshot state, Service service, ulong revision) =>
+        state.AutoscalerOf(service.Id)?.Port is { } known && known.Revision == revision && NeedsDetection(service.Spec)
+            ? known.Port
+            : 0;
 
     private static int Detected(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
     {

@@ -56,7 +56,7 @@ internal sealed class RouteHealth
 
     public RouteProblem? OfBackend(HttpRoute route)
     {
-        if (route.RedirectTo.Length > 0 || ActivationOptions.IsIdle(_service.Spec))
+        if (route.RedirectTo.Length > 0 || _state.IsIdle(_service))
             return null;
         if (ReadyTasksOf(route) > 0)
             return route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)
@@ -72,7 +72,7 @@ internal sealed class RouteHealth
         if (_ready.Length > 0)
             return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
                 + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPort}");
-        return _service.Spec.Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
+        return _state.ScaledSpecOf(_service).Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
             ? new(RouteDto.NoReadyTask, "the service has 0 replicas", $"swarmnet service update --replicas 1 {Name}")
             : new(RouteDto.NoReadyTask, "no task is running and ready", $"see swarmnet service ps {Name}");
     }

@@ -37,9 +37,7 @@ internal static class RouteMapper
                 },
                 ReadyTasks = health.ReadyTasksOf(route),
                 Status = problem?.Status
-                    ?? (route.RedirectTo.Length == 0 && ActivationOptions.IsIdle(service.Spec)
-                        ? RouteDto.Idle
-                        : RouteDto.Ready),
+                    ?? (route.RedirectTo.Length == 0 && state.IsIdle(service) ? RouteDto.Idle : RouteDto.Ready),
                 Message = problem is null ? null : $"{problem.Cause}: {problem.Remedy}",
             };
         });

@@ -46,9 +46,6 @@ public static class ActivationOptions
     public static bool ScalesToZero(IReadOnlyDictionary<string, string> labels) =>
         AutoscaleOptions.Policy.Read(labels) is { Min: 0 };
 
-    /// <summary>The service has no tasks on purpose, and the next request starts one.</summary>
-    public static bool IsIdle(ServiceSpec spec) => spec.Mode.Replicas == 0 && ScalesToZero(spec);
-
     /// <returns>null unless the service may scale to zero</returns>
     public static HoldPolicy? HoldOf(ServiceSpec spec) =>
         ScalesToZero(spec) ? new HoldPolicy { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec) } : null;

@@ -47,7 +47,7 @@ public sealed class IdleTimer
         // In a large cluster, the next report may take longer than the idle time.
         var isIdle = now - _idleSince is { } idle
             && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
-        return !isIdle && service.Spec.Mode.Replicas > 0 ? ZeroDemand.None
+        return !isIdle && state.ReplicasOf(service) > 0 ? ZeroDemand.None
             : HasOlderProxy(state) ? ZeroDemand.Wanted
             : ZeroDemand.Idle;
     }
