@@ -23,7 +23,7 @@ internal static class ScaleToZeroLab
     public static async Task<WakeTimes> WakeAsync(this GatewayLab gateway, string service, int entryHost)
     {
         var sent = TimeProvider.System.GetTimestamp();
-        var started = await gateway.Lab.Client.FetchAsync(Lab.Address(entryHost), $"http://{service}.test/started");
+        var started = await gateway.Lab.Client.FetchAsync(gateway.Lab.Address(entryHost), $"http://{service}.test/started");
         var response = TimeProvider.System.GetElapsedTime(sent);
         var task = (await gateway.Cluster.Api.TasksAsync(service)).Single();
         var created = DateTimeOffset.Parse((string)task.Json["CreatedAt"]!, CultureInfo.InvariantCulture);

@@ -29,14 +29,14 @@ internal sealed class ScaleToZeroLabTests
         var address = (await cluster.LookUpAsync(caller, "store", "ahostsv4")).Single();
         Assert.That((await caller.Network().EchoAsync(address, "http://store:8080/")).Task, Is.EqualTo("updated"));
 
-        using (var client = lab.Client.ClientOf(Lab.Address(DockerHost)))
+        using (var client = lab.Client.ClientOf(lab.Address(DockerHost)))
         using (var socket = new ClientWebSocket())
         {
             await socket.ConnectAsync(new Uri("ws://store.test/ws"), client, CancellationToken.None);
             var kept = (await cluster.Api.RunningAsync("store")).Single().Id;
 
             // The other service has a later request, so the idle time has passed when that one is at zero again.
-            await lab.Client.FetchAsync(Lab.Address(DockerHost), "http://shop.test/sleep?3");
+            await lab.Client.FetchAsync(lab.Address(DockerHost), "http://shop.test/sleep?3");
             await gateway.WaitAtZeroAsync("shop");
             Assert.That((await cluster.Api.RunningAsync("store")).Single().Id, Is.EqualTo(kept));
             Assert.That(await socket.RoundTripAsync("open"), Is.EqualTo("open"));
@@ -44,7 +44,7 @@ internal sealed class ScaleToZeroLabTests
 
         // Neither the leader nor the daemon of the proxy runs when this request arrives.
         await Task.WhenAll(Hosts.Select(host => cluster.Daemon(host).Kill9Async()));
-        var held = lab.Client.FetchAsync(Lab.Address(ProcessHost), "http://shop.test/ok");
+        var held = lab.Client.FetchAsync(lab.Address(ProcessHost), "http://shop.test/ok");
         await Task.WhenAll(Hosts.Select(host => cluster.Daemon(host).StartAgainAsync()));
         Assert.That(await held.WaitAsync(Eventually.Patience), Is.EqualTo("ok"));
     }

@@ -179,8 +179,8 @@ internal sealed class ScaleToZeroTests
         var networked = spec with { Template = spec.Template with { Networks = [new NetworkAttachment { Network = "app" }] } };
         var meshed = networked with { Labels = spec.Labels.Remove("swarmnet.domain").Add("swarmnet.http.port", "80") };
         Assert.That(OptionRules.Validate(spec) ?? OptionRules.Validate(meshed), Is.Null);
-        Assert.That(ActivationOptions.WarningOf(spec) ?? ActivationOptions.WarningOf(meshed), Is.Null);
-        Assert.That(AutoscaleRequests.Warnings(networked, State).Single(), Does.Contain("add --http-port"));
+        Assert.That(ActivationSupport.Warnings(spec, State).Concat(ActivationSupport.Warnings(meshed, State)), Is.Empty);
+        Assert.That(ActivationSupport.Warnings(networked, State).Single(), Does.Contain("add --http-port"));
         Assert.That(OptionRules.Validate(spec with { Labels = spec.Labels.Remove("swarmnet.domain") }), Does.Contain("add --domain or --http-port"));
         Assert.That(
             OptionRules.Validate(spec with { Endpoint = new EndpointSpec { Ports = [new PortConfig { Target = 22 }] } }),
@@ -189,6 +189,9 @@ internal sealed class ScaleToZeroTests
             OptionRules.Validate(spec with { Labels = spec.Labels.Remove("swarmnet.autoscale") }),
             Does.Contain("--label-rm swarmnet.autoscale.idle"));
         Assert.That(OptionRules.Validate(spec with { Labels = spec.Labels.SetItem("swarmnet.autoscale.idle", "1s") }), Does.Contain("from 5s"));
+        Sleep();
+        var disabled = State.ScaledSpecOf(Service) with { Labels = spec.Labels.Remove("swarmnet.autoscale") };
+        Assert.That(ActivationSupport.Warnings(disabled, State).Single(), Does.Contain("requests no longer wake it"));
     }
 
     [Test]

@@ -63,13 +63,6 @@ public static class ActivationOptions
                 + "the service nor keep it running: remove the ports, or set min=1"
         : null;
 
-    /// <returns>null unless other tasks can reach the service, but cannot wake it</returns>
-    public static string? WarningOf(ServiceSpec spec) =>
-        ScalesToZero(spec) && !spec.Template.Networks.IsEmpty && !HttpOptions.Ports.IsSet(spec)
-            ? "with min=0, only requests for the domains wake the service and keep it running; if other services "
-                + "call it by name, add --http-port"
-            : null;
-
     private static string? Unused(ServiceOption option, ServiceSpec spec) => AutoscaleOptions.Of(spec) is { Min: 0 }
         ? null
         : $"{option.Flag} (label {option.Label}) requires --autoscale with min=0: set it, or remove the option "
