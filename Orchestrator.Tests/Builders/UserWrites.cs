@@ -1,5 +1,6 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 
@@ -16,6 +17,9 @@ internal static class UserWrites
 
     private static Service WithClaims(StateSnapshot state, Service wanted)
     {
+        // Simulated clusters have no networks, which the API requires for a mesh port.
+        if (state.Networks.IsEmpty && ActivationOptions.ScalesToZero(wanted.Spec))
+            return wanted;
         Assert.That(ServiceClaims.TryAllocate(state, wanted, out var service, out var problem), Is.True, problem);
         return service!;
     }

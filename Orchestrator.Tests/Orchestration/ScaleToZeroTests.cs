@@ -51,6 +51,7 @@ internal sealed class ScaleToZeroTests
     {
         Assert.That(SecondsToZero(), Is.EqualTo(Idle));
         Assert.That(State.TasksOf(_id).Values.Select(task => task.Desired), Is.All.EqualTo(TaskState.Remove));
+        _plane.Report(State.TasksOf(_id).Values.Single(), TaskState.Shutdown);
         Run(600);
         Assert.That(Replicas, Is.Zero);
 
@@ -60,6 +61,18 @@ internal sealed class ScaleToZeroTests
         Assert.That(Replicas, Is.EqualTo(1), "the idle time begins when a task is ready");
         _plane.Report(Wanted, TaskState.Running);
         Assert.That(SecondsToZero(), Is.EqualTo(Idle));
+    }
+
+    [Test]
+    public void A_request_while_the_last_task_stops_gets_the_next_task()
+    {
+        var last = Wanted;
+        SecondsToZero();
+        Wake();
+        Assert.That(Wanted.Desired, Is.EqualTo(TaskState.Ready), "it is prepared while the last one stops");
+        _plane.Report(last, TaskState.Shutdown);
+        _plane.Settle();
+        Assert.That(Wanted.Desired, Is.EqualTo(TaskState.Running));
     }
 
     [Test]
