@@ -104,7 +104,7 @@ internal static class AssignmentDiff
     /// <summary>A task without addresses may share the host's network, whose ports are not the task's.</summary>
     private static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) => task.Addresses.IsEmpty
         ? PortDetection.None
-        : TargetPorts.DetectionOf(state.Service(task.ServiceId), task.Revision);
+        : TargetPorts.DetectionOf(state, task);
 
     /// <summary>
     /// The state that the agent is told to bring the task to. That it is to end by itself is nothing to its node.
@@ -189,7 +189,7 @@ internal static class AssignmentDiff
                 ?? "",
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
             PortDetection = DetectionOf(state, task),
-            HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.AllDeclared(service.Spec) : [],
+            HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };
     }
 }

@@ -34,5 +34,8 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     public Func<ImmutableArray<int>, CancellationToken, Task<IReadOnlySet<int>?>> ProbeDataPaths { get; init; } =
         static (_, _) => Task.FromResult<IReadOnlySet<int>?>(null);
 
+    /// <summary>Receives each service of an <see cref="ActivationRequest"/>. It must not block.</summary>
+    public Action<ServiceId> Activate { get; init; } = static _ => { };
+
     public DateTimeOffset Now => Time.GetUtcNow();
 }

@@ -65,6 +65,11 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                 case UsageReport usage:
                     context.Usage.Add(session.Node, usage);
                     break;
+                case ActivationRequest request:
+                    foreach (var service in request.Services)
+                        if (service.Value is not null && context.State.Service(service) is not null)
+                            context.Outside.Activate(service);
+                    break;
                 case AgentStatusReport report:
                     await AddAsync(report, ct);
                     break;

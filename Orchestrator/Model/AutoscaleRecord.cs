@@ -23,6 +23,9 @@ public sealed record AutoscaleRecord : IStoreObject, INamespaced
     /// <summary>Oldest first. A decision that keeps the count records that an obstacle has begun or ended.</summary>
     [Key(4)] public ImmutableArray<ScalingDecision> Decisions { get; init; } = [];
 
+    /// <summary>Set when the service is scaled to zero.</summary>
+    [Key(5)] public RememberedPort? Port { get; init; }
+
     public string Key => ServiceId.Value;
 
     public string? UniqueName => null;

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Domains;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
@@ -34,8 +35,8 @@ public sealed class AutoscaleController : IController
     /// <summary>The replicas that the forecast wants now, or 0. Called only with <c>predict=true</c>.</summary>
     public Func<ReconcileContext, Service, int> Floor { get; init; } = static (_, _) => 0;
 
-    /// <summary>Called only with <c>min=0</c>.</summary>
-    public Func<ReconcileContext, Service, ZeroDemand> Zero { get; init; } = static (_, _) => ZeroDemand.None;
+    /// <summary>A node needs a task of the service. Only a policy with <c>min=0</c> reads that.</summary>
+    public void Request(string key) => _tracked.GetValueOrDefault(key)?.Idle.Request();
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -60,7 +61,7 @@ public sealed class AutoscaleController : IController
         var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));
         var tracked = Track(service, policy, record, now);
         var decision = stored == current
-            ? Evaluate(context, service, policy, tracked.Scaler, current)
+            ? Evaluate(context, service, policy, tracked, current)
             : new() { At = now, From = stored, To = current, Desired = current, Cause = ScalingCause.Bounds };
         var obstacle = ObstacleOf(decision);
         if (obstacle != tracked.Obstacle)
@@ -73,18 +74,16 @@ public sealed class AutoscaleController : IController
     }
 
     private ScalingDecision Evaluate(
-        ReconcileContext context, Service service, AutoscalePolicy policy, Autoscaler scaler, int current)
+        ReconcileContext context, Service service, AutoscalePolicy policy, Tracked tracked, int current)
     {
         var (state, now) = (context.State, context.Now);
         var query = policy.HasQuery ? Query(service) : QueryResult.Failed("");
-        var decision = scaler.Decide(new(now, current, ServiceReadings.Of(state, service, context.Usage, query, now))
+        var readings = ServiceReadings.Of(state, service, context.Usage, query, now);
+        var decision = tracked.Scaler.Decide(new(now, current, readings)
         {
             Floor = policy.Predicts ? Floor(context, service) : 0,
             IsUpdating = service.UpdateStatus is { IsUnderWay: true },
-            // An automatic rollback can remove the domain, and with it the only way to leave zero.
-            Zero = policy.Min > 0 ? ZeroDemand.None
-                : GatewayOptions.Domains.IsSet(service.Spec) ? Zero(context, service)
-                : ZeroDemand.Wanted,
+            Zero = policy.Min > 0 ? ZeroDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
         });
         return decision.To > current && Math.Max(Quota(state, service), current) is var most && most < decision.To
             ? decision with { To = most, Limit = ScalingLimit.Quota }
@@ -121,6 +120,7 @@ public sealed class AutoscaleController : IController
             Meta = old?.Meta.Touched(decision.At) ?? ObjectMeta.New(decision.At),
             Namespace = service.Namespace,
             Replicas = decision.To,
+            Port = decision is { From: > 0, To: 0 } ? TargetPorts.ToRemember(state, service) : old?.Port,
             Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
         };
         List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];
@@ -136,6 +136,8 @@ public sealed class AutoscaleController : IController
         public string Policy => policy;
 
         public Autoscaler Scaler => scaler;
+
+        public IdleTimer Idle { get; } = new();
 
         public DateTimeOffset At { get; set; }
 

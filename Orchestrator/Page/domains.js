@@ -18,7 +18,7 @@ const Shown = 5;
 const Sources = { acme: 'ACME certificate', internal: 'internal CA', secret: 'own certificate', off: 'no TLS' };
 
 /** @type {Record<string, string>} the badge's class for each status that is no failure */
-const Kinds = { ready: 'good', 'certificate pending': 'busy' };
+const Kinds = { ready: 'good', idle: 'good', 'certificate pending': 'busy' };
 
 /** @returns {(service: Service) => unknown} */
 export function domainList() {

@@ -2,7 +2,9 @@ using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Images;
+using Orchestrator.Api.Quotas;
 using Orchestrator.Certificates;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Api.VolumeBackups;
@@ -30,6 +32,7 @@ internal sealed class LeaderLoops
     private readonly FencedProposer _fenced;
     private readonly LevelGuard _proposer;
     private readonly HostContext _context;
+    private volatile ControllerLoop? _autoscaler;
 
     public LeaderLoops(Leadership leadership, StateStore store, RaftNode node, HostContext context)
     {
@@ -52,6 +55,7 @@ internal sealed class LeaderLoops
                 Term = leadership.Term,
                 Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
                 ProbeDataPaths = new DataPathProbe(context.Time).RunAsync,
+                Activate = service => _autoscaler?.Request(service.Value),
                 IsMember = id => ManagerRecognition.IsMember(node.Status, id),
             },
             context.Logging.CreateLogger<Dispatcher>());
@@ -64,13 +68,22 @@ internal sealed class LeaderLoops
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.CreateLogger<LeaderLoops>());
+        var queries = new PrometheusPoller(_store, _context.Time);
         IController[] controllers =
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
+            new AutoscaleController { Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read },
+            new MemoryEvictionController(),
         ];
         foreach (var controller in controllers)
-            loops.Start(controller.Name, LoopOf(controller).RunAsync);
+        {
+            var loop = LoopOf(controller);
+            if (controller is AutoscaleController)
+                _autoscaler = loop;
+            loops.Start(controller.Name, loop.RunAsync);
+        }
+        loops.Start("queries", queries.RunAsync);
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", Keeper().RunAsync);
         loops.Start("level", Levels().RunAsync);

@@ -49,6 +49,8 @@ internal sealed class AgentLife
 
     public void Lost(Link link, string leader) => _sessions.Lost(link, leader);
 
+    public bool TrySay(AgentMessage message) => _sessions.TrySay(message);
+
     public void Hear(StatusReceipt receipt) => _outbox.Acknowledge(receipt.Number);
 
     public void Hear(AssignmentSet set)

@@ -77,6 +77,14 @@ internal sealed class AgentSessions
         return true;
     }
 
+    /// <returns>false without a session</returns>
+    public bool TrySay(AgentMessage message)
+    {
+        if (_isGreeted)
+            Say(message);
+        return _isGreeted;
+    }
+
     public void SpeakSoon()
     {
         if (_speaksSoon || !_isGreeted)

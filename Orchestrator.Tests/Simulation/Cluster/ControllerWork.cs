@@ -22,6 +22,12 @@ internal sealed class ControllerWork
         LookSoon();
     }
 
+    public void Request(string key)
+    {
+        _agenda.Request(key, _office.Manager.Clock.Steady);
+        LookSoon();
+    }
+
     public void LookSoon()
     {
         if (_looksSoon || _unanswered > 0)

@@ -11,6 +11,7 @@ internal sealed class Office
 {
     private readonly SimulatedCluster _cluster;
     private readonly ImmutableArray<ControllerWork> _controllers;
+    private readonly ControllerWork? _autoscaler;
     private readonly UsageAggregator _aggregator;
 
     public Office(SimulatedCluster cluster, Manager manager, ulong term)
@@ -24,6 +25,7 @@ internal sealed class Office
             new RebalancingController(), .. cluster.MoreControllers.Select(create => create()),
         ];
         _controllers = [.. controllers.Select(controller => new ControllerWork(cluster, this, controller))];
+        _autoscaler = _controllers.Where((_, at) => controllers[at] is AutoscaleController).FirstOrDefault();
         _aggregator = new UsageAggregator(State);
         if (cluster.Usage.IsEnabled)
             PublishUsage();
@@ -47,6 +49,8 @@ internal sealed class Office
 
     public void AddUsage(NodeId node, UsageReport report) =>
         _aggregator.Add(new(node, UsageValidation.Check(report, node, State), Now, Elapsed));
+
+    public void Activate(ServiceId service) => _autoscaler?.Request(service.Value);
 
     /// <summary>The state may have changed.</summary>
     public void Look()

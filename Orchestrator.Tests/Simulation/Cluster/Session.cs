@@ -35,6 +35,8 @@ internal sealed class Session
         _office.Sessions.Touch(Node);
         if (message is AgentStatusReport report)
             _office.Sessions.Reports.Add(this, report);
+        foreach (var service in (message as ActivationRequest)?.Services ?? [])
+            _office.Activate(service);
         if (message is UsageReport usage)
             _office.AddUsage(Node, usage);
         if (((message as AgentHello)?.Description ?? (message as AgentDescription)?.Description) is not { } description)

@@ -24,6 +24,9 @@ internal sealed class SimulatedUsage(SimulatedCluster cluster)
     /// <summary>Of the processes on a host that are not tasks.</summary>
     public Dictionary<NodeId, UsageRates> Others { get; } = [];
 
+    /// <summary>Replaces the even share of the requests by what a host's proxy has counted since the last call.</summary>
+    public Func<Host, ImmutableArray<RequestSample>>? Proxied { get; set; }
+
     public bool IsEnabled => Default is not null || _loads.Count > 0;
 
     /// <summary>Call it before the cluster begins, and again at any time.</summary>
@@ -50,7 +53,7 @@ internal sealed class SimulatedUsage(SimulatedCluster cluster)
                 all.Sum(one => one.Cpu), Math.Min(Host.Memory, all.Sum(one => one.Memory)), all.Sum(one => one.NetworkIn),
                 all.Sum(one => one.NetworkOut)),
             Tasks = tasks,
-            Requests =
+            Requests = Proxied?.Invoke(host) ??
             [
                 .. cluster.Rules.State.Services.Values
                     .Select(service => new RequestSample

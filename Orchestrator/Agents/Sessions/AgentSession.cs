@@ -219,6 +219,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 context.Lease.Asked(question.Number);
                 await SayAsync(stream, question, ct);
             }
+            if (_acceptsUsage && agent.Network.TakeDemand() is { IsEmpty: false } services)
+                await SayAsync(stream, new ActivationRequest { Services = services }, ct);
             if (_acceptsUsage && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
             {
                 usage = sampled;

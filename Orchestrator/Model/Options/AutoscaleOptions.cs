@@ -58,8 +58,8 @@ public static class AutoscaleOptions
         var (policy, name) = (Policy.Of(spec)!, NameOf(Policy));
         if (spec.Mode.Kind != ModeKind.Replicated)
             return $"{name} applies only to replicated services";
-        if (policy.Min == 0 && !GatewayOptions.Domains.IsSet(spec))
-            return $"{name}: min=0 needs the gateway to hold the first request: add --domain, or set min=1";
+        if (policy.Min == 0 && ActivationOptions.ConflictOf(spec) is { } conflict)
+            return $"{name}: {conflict}";
         if (policy.HasQuery && !Query.IsSet(spec))
             return $"{name}: the target needs a PromQL query: add {NameOf(Query)}";
         foreach (var target in policy.Targets)

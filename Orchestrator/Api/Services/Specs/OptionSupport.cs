@@ -1,3 +1,4 @@
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
@@ -31,6 +32,7 @@ internal static class OptionSupport
                 throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
                     + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
         }
+        ActivationSupport.Require(state, spec, stored);
     }
 
     private static bool Lacks(Node node, AgentAbilities ability) =>

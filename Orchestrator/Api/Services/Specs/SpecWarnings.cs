@@ -43,6 +43,7 @@ internal static class SpecWarnings
                 + "within that of the main container"));
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
         warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
+        warnings.AddRange(ActivationSupport.Warnings(spec, state));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
         return warnings.Count == 0 ? null : warnings;
