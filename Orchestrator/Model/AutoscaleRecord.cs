@@ -26,6 +26,9 @@ public sealed record AutoscaleRecord : IStoreObject, INamespaced
     /// <summary>How long tasks took to start, kept for forecasts while the service has none.</summary>
     [Key(5)] public TimeSpan? StartTime { get; init; }
 
+    /// <summary>Set when the service is scaled to zero.</summary>
+    [Key(6)] public RememberedPort? Port { get; init; }
+
     public string Key => ServiceId.Value;
 
     public string? UniqueName => null;

@@ -34,6 +34,7 @@ internal sealed class LeaderLoops
     private readonly FencedProposer _fenced;
     private readonly LevelGuard _proposer;
     private readonly HostContext _context;
+    private volatile ControllerLoop? _autoscaler;
 
     public LeaderLoops(
         Leadership leadership, StateStore store, RaftNode node, HistoryStore history, HostContext context)
@@ -57,6 +58,7 @@ internal sealed class LeaderLoops
                 Term = leadership.Term,
                 Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
                 ProbeDataPaths = new DataPathProbe(context.Time).RunAsync,
+                Activate = service => _autoscaler?.Request(service.Value),
                 IsMember = id => ManagerRecognition.IsMember(node.Status, id),
             },
             context.Logging.CreateLogger<Dispatcher>());
@@ -83,7 +85,12 @@ internal sealed class LeaderLoops
             },
         ];
         foreach (var controller in controllers)
-            loops.Start(controller.Name, LoopOf(controller).RunAsync);
+        {
+            var loop = LoopOf(controller);
+            if (controller is AutoscaleController)
+                _autoscaler = loop;
+            loops.Start(controller.Name, loop.RunAsync);
+        }
         loops.Start("queries", queries.RunAsync);
         loops.Start("forecasts", forecasts.RunAsync);
         loops.Start("dispatcher", Dispatcher.RunAsync);

@@ -36,7 +36,8 @@ internal static class RouteMapper
                     CertificateSource.Secret => "secret",
                 },
                 ReadyTasks = health.ReadyTasksOf(route),
-                Status = problem?.Status ?? RouteDto.Ready,
+                Status = problem?.Status
+                    ?? (route.RedirectTo.Length == 0 && state.IsIdle(service) ? RouteDto.Idle : RouteDto.Ready),
                 Message = problem is null ? null : $"{problem.Cause}: {problem.Remedy}",
             };
         });
