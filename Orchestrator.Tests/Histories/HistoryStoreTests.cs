@@ -34,7 +34,8 @@ internal sealed class HistoryStoreTests
         using var rig = new HistoryRig(new FakeTimeProvider());
         rig.Add(Minutes, T0, 1.5);
         var file = Directory.GetFiles(rig.Folder).Single();
-        Assert.That($"{Path.GetFileName(file)} {Convert.ToHexString(File.ReadAllBytes(file))}", Is.EqualTo("GOLDEN"));
+        Assert.That($"{Path.GetFileName(file)} {Convert.ToHexString(File.ReadAllBytes(file))}",
+            Is.EqualTo("v1-60s-1767225600 534E48313C00000000B955690000000001000000D6F44B34DE8F8D6533322E3A0042FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF2F5F"));
     }
 
     [Test]

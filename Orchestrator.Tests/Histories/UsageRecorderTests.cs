@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Orchestrator.Agents;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
@@ -148,13 +148,13 @@ internal sealed class UsageRecorderTests
         var (usage, costs) = (cluster.Usage(_ => true), new List<double>());
         for (var step = 0; step < 100; step++)
         {
-            var watch = Stopwatch.StartNew();
+            var before = Environment.CpuUsage.TotalTime;
             if (cluster.Recorder.TakeFrame(T0.AddSeconds(step * 10)) is var (start, rows))
-                rig.Store.Append(HistoryTier.Finest, start, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(rows));
+                rig.Store.Append(HistoryTier.Finest, start, CollectionsMarshal.AsSpan(rows));
             cluster.Recorder.Sample(cluster.State, usage, T0.AddSeconds(step * 10));
-            costs.Add(watch.Elapsed.TotalMilliseconds);
+            costs.Add((Environment.CpuUsage.TotalTime - before).TotalMilliseconds);
         }
-        TestContext.Out.WriteLine($"ms per 10 s step: min {costs.Min():0.0}, median {costs.Order().ElementAt(50):0.0}");
+        TestContext.Out.WriteLine($"ms of CPU per 10 s step: mean {costs.Average():0.0}, median {costs.Order().ElementAt(50):0.0}");
 
         var stored = new List<HistoryRow>();
         rig.Store.ReadFrame(HistoryTier.Finest, T0.ToUnixTimeSeconds(), stored);

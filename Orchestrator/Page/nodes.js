@@ -101,7 +101,7 @@ export function nodeView([id]) {
                 ),
             ),
             h('div', { class: 'columns' }, description(node, more), waiting(more)),
-            can('read usage') && h('div', null, h('h2', null, 'Usage'), charts.draw()),
+            can('read usage') && h('div', { class: 'node-usage' }, h('h2', null, 'Usage'), charts.draw()),
             h('h2', null, 'Tasks'),
             taskTable([...tasksOn(node.ID)], growth, 'service'),
         );

@@ -62,10 +62,13 @@ export class Plot {
         const axis = { stroke: colour('--soft'), grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false } };
         /** @type {(plot: any, value: number | null) => string} */
         const valueText = (_, value) => (value === null ? '–' : data.words(value));
+        /** @type {(plot: any, series: number) => string} */
+        const legendColour = (_, series) => `var(${data.lines[series - 1].colour})`;
         const options = {
             width: element.clientWidth,
             height: Height,
             cursor: { y: false, drag: { x: false }, sync: { key: 'usage' } },
+            legend: { markers: { stroke: legendColour } },
             scales: { y: { range: fromZero } },
             axes: [
                 { ...axis, size: 28, space: 70, values: timeLabels },

@@ -53,8 +53,8 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var service = Lookups.Service(state, http.RouteText("id"));
         var age = Math.Max(MinPeriod, now - service.Meta.CreatedAt.ToUnixTimeSeconds());
         var period = Math.Min(PeriodOf(http, HistoryTier.Coarsest.Retention), age);
-        var used = ObservedUsage.Of(HistoryOf(manager).ReadTimeline(
-            HistoryRow.KeyOf(service.Id), now - period, now, HistoryTier.Covering(period).Step));
+        var used = ObservedUsage.Of(
+            Read(manager, HistoryRow.KeyOf(service.Id), now - period, now, HistoryTier.Covering(period).Step));
         var fit = new SizingFit(state, service);
         var recommendation = Recommender.For(service.Spec, used, fit.MaxCpuLimit);
         var dto = UsageHistoryMapper.Write(service, used, recommendation);
@@ -70,8 +70,8 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
             ?? (ulong)(finest * (((period - 1) / (finest * DefaultPoints)) + 1));
         if (step == 0 || step % (ulong)finest != 0 || step > (ulong)period)
             throw ApiException.Bad($"step: must be a multiple of {finest} seconds, and at most the period of {period}");
-        var (history, now) = (HistoryOf(manager), manager.Time.GetUtcNow().ToUnixTimeSeconds());
-        return key => history.ReadTimeline(key, now - period, now, (int)step);
+        var now = manager.Time.GetUtcNow().ToUnixTimeSeconds();
+        return key => Read(manager, key, now - period, now, (int)step);
     }
 
     private static int PeriodOf(HttpContext http, int byDefault) =>
@@ -81,6 +81,6 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
             : throw ApiException.Bad(
                 $"period: must be from {MinPeriod} to {HistoryTier.Coarsest.Retention} seconds (14 days)");
 
-    private static IUsageTimelines HistoryOf(ManagerContext manager) =>
-        manager.History ?? throw ApiException.Unavailable("this manager keeps no usage history");
+    private static UsageTimeline Read(ManagerContext manager, ulong key, long from, long until, int step) =>
+        manager.History?.ReadTimeline(key, from, until, step) ?? new(from, step, []);
 }
