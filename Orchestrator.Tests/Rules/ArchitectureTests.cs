@@ -9,7 +9,7 @@ public sealed class ArchitectureTests
     [
         "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Certificates", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
         "Networking", "Orchestration", "Primitives", "Registries", "Runtime", "Security", "Serialization", "Store",
-        "Utilization",
+        "Utilization", "Histories",
     ];
 
     private static readonly Dictionary<string, string[]> MayUse = new()
@@ -32,6 +32,7 @@ public sealed class ArchitectureTests
         ["Dispatching"] = ["Utilization", "Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
         ["Agents"] = ["Runtime", "Networking", "Model", "Security", "Serialization", "Primitives"],
         ["Certificates"] = ["Allocation", "Store", "Model", "Security", "Primitives"],
+        ["Histories"] = ["Utilization", "Store", "Model", "Security", "Serialization", "Primitives"],
         ["Hooks"] = ["Api", "Store", "Model", "Security", "Primitives"],
         ["Api"] =
         [

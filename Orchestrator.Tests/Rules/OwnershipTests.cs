@@ -8,7 +8,7 @@ public sealed class OwnershipTests
     private static readonly string[] FileOwners =
     [
         "Consensus", "Agents", "Security", "Hosting", "Configuration", "Infrastructure", "Diagnostics", "NodeMembership", "Runtime",
-        "Networking", "Cli", "Primitives", "Proxy",
+        "Networking", "Cli", "Primitives", "Proxy", "Histories",
     ];
 
     private static readonly Dictionary<string, string[]> Owners = new()

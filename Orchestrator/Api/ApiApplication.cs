@@ -12,6 +12,7 @@ using Orchestrator.Api.Containers;
 using Orchestrator.Api.Domains;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Events;
+using Orchestrator.Api.Histories;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Info;
@@ -101,6 +102,7 @@ public static class ApiApplication
         new RevisionEndpoints(context).Map(app);
         new LogEndpoints(context).Map(app);
         new UsageEndpoint(context).Map(app);
+        new UsageHistoryEndpoints(context).Map(app);
         new TrafficEndpoints(context).Map(app);
         new EventEndpoints(context).Map(app);
         new WatchEndpoint(context).Map(app);

@@ -8,6 +8,7 @@ using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
+using Orchestrator.Utilization.Recording;
 
 namespace Orchestrator.Api;
 
@@ -21,6 +22,9 @@ public sealed record ManagerContext(
 
     /// <summary>Null where no usage is collected.</summary>
     public IUsageSource? Usage { get; init; }
+
+    /// <summary>This manager's copy; null where none is kept.</summary>
+    public IUsageTimelines? History { get; init; }
 
     /// <summary>Resolves the hosts of domains for diagnosis.</summary>
     public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;

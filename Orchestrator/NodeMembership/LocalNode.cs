@@ -408,6 +408,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private ManagerContext ContextOf(RunningManager manager) => new(
         manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
     {
+        History = manager.Role.History,
         Stats = manager.Output,
         Streams = manager.Streams,
     };

@@ -10,6 +10,7 @@ using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Dispatching;
+using Orchestrator.Histories;
 using Orchestrator.Hooks;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
@@ -27,13 +28,15 @@ internal sealed class LeaderLoops
     private readonly Leadership _leadership;
     private readonly StateStore _store;
     private readonly RaftNode _node;
+    private readonly HistoryStore _history;
     private readonly FencedProposer _fenced;
     private readonly LevelGuard _proposer;
     private readonly HostContext _context;
 
-    public LeaderLoops(Leadership leadership, StateStore store, RaftNode node, HostContext context)
+    public LeaderLoops(
+        Leadership leadership, StateStore store, RaftNode node, HistoryStore history, HostContext context)
     {
-        (_leadership, _store, _node, _context) = (leadership, store, node, context);
+        (_leadership, _store, _node, _history, _context) = (leadership, store, node, history, context);
         _fenced = new FencedProposer(node, leadership);
         _proposer = new LevelGuard(store, _fenced);
         Dispatcher = new Dispatcher(
@@ -84,6 +87,7 @@ internal sealed class LeaderLoops
         loops.Start("backups", new BackupLoop(
             new BackupContext(_store, _proposer, streams, _context.Time, _context.Ids, self),
             _context.Logging.CreateLogger<BackupLoop>()).RunAsync);
+        loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, _context.Time).RunAsync);
         loops.Start("addresses", FollowMembersAsync);
         loops.Start("news", SayWhoLeadsAsync);
         loops.Start("hooks", TellHooksAsync);

@@ -6,6 +6,7 @@ using Orchestrator.Consensus;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Consensus.Transport;
 using Orchestrator.Dispatching;
+using Orchestrator.Histories;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
 using Orchestrator.Model;
@@ -56,6 +57,9 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
                 Seal = context.Seal,
             });
         Keys = new KeyFollower(store, Node, context.Seal, context.Logging.CreateLogger<KeyFollower>());
+        History = new HistoryStore(
+            new DataPaths(context.Options.DataDirectory).History, context.Time,
+            context.Logging.CreateLogger<HistoryStore>());
         Proposer = new LevelGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.CreateLogger<GroupAdmission>());
@@ -73,6 +77,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     public RaftNode Node { get; }
 
     public KeyFollower Keys { get; }
+
+    public HistoryStore History { get; }
 
     /// <summary>For everybody but the leader's own work.</summary>
     public IProposer Proposer { get; }
@@ -122,6 +128,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("entry", role.KeepEnteredAsync);
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.CreateLogger<KeyRotation>()).RunAsync);
         role._leading.Start("cluster keys", role.Keys.RunAsync);
+        role._leading.Start("history copy", ct => role.CopyHistoryAsync(identity, ct));
         return role;
     }
 
@@ -160,6 +167,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _leading.DisposeAsync();
+        History.Dispose();
         await _logLoops.DisposeAsync();
         await Node.DisposeAsync();
         await _transport.DisposeAsync();
@@ -175,12 +183,20 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
+    private async Task CopyHistoryAsync(LiveIdentity identity, CancellationToken ct)
+    {
+        using var client = new HistoryClient(ClusterConnector.ForNode(identity, _context.Time), _context.Time);
+        await new HistoryReplication(
+            History, () => _work is null ? new(false, [LeaderAddress]) : new(true, [.. Others]), client.FetchAsync,
+            _context.Time, _context.Logging.CreateLogger<HistoryReplication>()).RunAsync(ct);
+    }
+
     private async Task LeadAsync(NodeStreams streams, CancellationToken ct)
     {
         while (await Node.LeadAsync(ct) is { } leadership)
         {
             LogLeads(_logger, leadership.Term);
-            _work = new LeaderLoops(leadership, Store, Node, _context);
+            _work = new LeaderLoops(leadership, Store, Node, History, _context);
             await _work.RunAsync(streams, ct);
             _work = null;
             ct.ThrowIfCancellationRequested();

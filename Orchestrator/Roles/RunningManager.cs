@@ -5,6 +5,7 @@ using Orchestrator.Consensus.Log;
 using Orchestrator.Consensus.Transport;
 using Orchestrator.Dispatching;
 using Orchestrator.Dispatching.Streams;
+using Orchestrator.Histories;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
 using Orchestrator.Model;
@@ -73,6 +74,7 @@ internal sealed class RunningManager : IAsyncDisposable
             routes, (term, ct) => side()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
         StreamEndpoint.Map(routes, () => side()?._streams);
         GroupEndpoints.Map(routes, () => side()?._role?.Admission);
+        HistoryEndpoint.Map(routes, () => side()?._role?.History, peer => side()?._role?.IsManager(peer) ?? false);
         PeerEndpoint.Map(routes, () => side()?._role?.Receiver, logger);
         PeerLinksEndpoint.Map(
             routes, () => side()?._role?.Node.Status, peer => side()?._role?.IsManager(peer) ?? false, context.Time);

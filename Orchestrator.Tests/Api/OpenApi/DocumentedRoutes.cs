@@ -9,6 +9,8 @@ internal static class DocumentedRoutes
     private const string Binary = "application/octet-stream";
 
     private static readonly RouteParameter ServiceId = new("id", "Name, ID or ID prefix of the service.");
+    private static readonly RouteParameter UsagePeriod = new("period", "Seconds before now, from 60 to 14 days. Default: 3600.", "integer");
+    private static readonly RouteParameter UsageStep = new("step", "Seconds per value: a multiple of the resolution that is kept for the period.", "integer");
     private static readonly RouteParameter WebhookId = new("id", "Name, ID or ID prefix of the event webhook.");
     private static readonly RouteParameter VolumeName = new("name", "Name of the volume.");
 
@@ -55,6 +57,24 @@ internal static class DocumentedRoutes
             Parameters = [ServiceId, new("spec", "Number of the revision whose spec is included", "integer")],
             Response = RouteBody.Of(WireJson.Default.IReadOnlyListRevisionDto),
             Errors = [404],
+        },
+        new("GET /swarmnet/v1/services/{id}/usage", "getServiceUsage", "Get the usage history of a service")
+        {
+            Parameters = [ServiceId, UsagePeriod, UsageStep],
+            Response = RouteBody.Of(UsageHistoryJson.Wire.UsageHistoryDto),
+            Errors = [400, 404],
+        },
+        new("GET /swarmnet/v1/nodes/{id}/usage", "getNodeUsage", "Get the usage history of a node")
+        {
+            Parameters = [new("id", "Name, ID or ID prefix of the node."), UsagePeriod, UsageStep],
+            Response = RouteBody.Of(UsageHistoryJson.Wire.UsageHistoryDto),
+            Errors = [400, 404],
+        },
+        new("GET /swarmnet/v1/services/{id}/recommendation", "getRecommendation", "Propose reservations and limits for a service")
+        {
+            Parameters = [ServiceId, new("period", "Seconds of history to use. Default and maximum: 14 days.", "integer")],
+            Response = RouteBody.Of(UsageHistoryJson.Wire.RecommendationDto),
+            Errors = [400, 404],
         },
         new("POST /swarmnet/v1/services/{id}/changes", "planServiceUpdate", "Preview an update of a service")
         {

@@ -4,6 +4,7 @@ using Orchestrator.Cli.Commands.Certificates;
 using Orchestrator.Cli.Commands.Doctor;
 using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Commands.Events;
+using Orchestrator.Cli.Commands.Histories;
 using Orchestrator.Cli.Commands.Images;
 using Orchestrator.Cli.Commands.Info;
 using Orchestrator.Cli.Commands.Networks;
@@ -40,6 +41,7 @@ internal static class Catalog
                     new("ls", "List the nodes") { Aliases = ["list"], Build = NodeListCommand.Build },
                     new("inspect", "Show the details of nodes") { Build = NodeInspect.Build },
                     new("ps", "List the tasks on nodes") { Build = NodeTasksCommand.Build },
+                    new("usage", "Show the usage history of a node") { Build = UsageHistoryCommands.BuildForNode },
                     new("update", "Update a node") { Build = NodeUpdate.Build },
                     new("drain", "Move a node's tasks and volumes away") { Build = NodeDrain.Build },
                     new("promote", "Promote workers to managers") { Build = NodeRoles.BuildPromote },
@@ -59,6 +61,11 @@ internal static class Catalog
                     new("scale", "Set the number of replicas") { Build = ServiceScale.Build },
                     new("rollback", "Roll back to an earlier revision") { Build = ServiceRollback.Build },
                     new("history", "List the revisions of a service") { Build = ServiceHistory.Build },
+                    new("usage", "Show the usage history of a service")
+                    {
+                        Build = UsageHistoryCommands.BuildForService,
+                    },
+                    new("recommend", "Propose reservations and limits") { Build = RecommendCommand.Build },
                     new("promote", "Continue a canary or paused update") { Build = ServiceDecision.BuildPromote },
                     new("abort", "Cancel an update in progress and roll it back")
                     {
