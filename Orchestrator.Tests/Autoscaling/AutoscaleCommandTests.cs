@@ -53,7 +53,8 @@ public sealed class AutoscaleCommandTests
         Assert.That(await _cluster.OkAsync("service ls"), Does.Contain("0/5 (auto 2-20)"));
         Assert.That(await _cluster.OkAsync("explain service web"),
             Does.Contain("Autoscaling from 2 to 20 replicas, now 5").And.Contain("scaled from 2 to 5: the forecast needs 5"));
-        Assert.That(await _cluster.OkAsync("events --since 1h --until 0s --filter service=web --filter event=scale"), Does.Contain("replicas.new=5"));
+        var now = TimeProvider.System.GetUtcNow().AddMilliseconds(50);
+        Assert.That(await _cluster.OkAsync($"events --since 1 --until {now:O} --filter service=web --filter event=scale"), Does.Contain("replicas.new=5"));
         Assert.That((await _cluster.Host.GetAsync("/metrics")).Body, Does.Contain("swarmnet_autoscale_max_replicas{service=\"web\"} 20"));
 
         Assert.That((await _cluster.RunAsync($"{Update} --image app:2 web")).Error, Does.Not.Contain("autoscaled"));

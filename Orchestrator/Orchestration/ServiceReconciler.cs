@@ -46,11 +46,11 @@ public static class ServiceReconciler
         var decision = plan.ToDecision();
         if (decision.Changes.IsEmpty)
             return progress.End() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
-        // The service these changes were decided for: an update in between makes them void.
-        return decision with
-        {
-            Changes = [Change.Require(service), .. decision.Changes, .. Revisions.Expired(context, service)],
-        };
+        // The service and the count that these changes were decided for: a change in between makes them void.
+        Change[] basis = context.State.AutoscalerOf(id) is { } count
+            ? [Change.Require(service), Change.Require(count)]
+            : [Change.Require(service)];
+        return decision with { Changes = [.. basis, .. decision.Changes, .. Revisions.Expired(context, service)] };
     }
 
     private static int HistoryLimitOf(StateSnapshot state) =>

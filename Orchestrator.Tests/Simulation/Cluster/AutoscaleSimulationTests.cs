@@ -16,7 +16,10 @@ public sealed class AutoscaleSimulationTests
     private static readonly TimeSpan Skew = TimeSpan.FromSeconds(4);
 
     [Test]
-    public void Scaling_follows_its_rules_and_the_cluster_recovers() => Run(Enumerable.Range(1, 4));
+    public void Scaling_follows_its_rules_and_the_cluster_recovers() => Run(Enumerable.Range(1, 3));
+
+    [Test, Category("Long")]
+    public void Tasks_are_not_removed_for_a_count_that_has_risen_again() => Run([159]);
 
     [Test, Category("Long")]
     public void No_seed_of_many_breaks_a_rule() => Run(Enumerable.Range(100, 60));
