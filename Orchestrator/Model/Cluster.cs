@@ -86,4 +86,7 @@ public sealed record ClusterSpec
 
     /// <summary>Docker clients increment it to request a CA rotation.</summary>
     [Key(12)] public ulong ForceRotate { get; init; }
+
+    /// <summary><c>USER:PASSWORD</c> or a bearer token for autoscaling queries. A secret: never shown.</summary>
+    [Key(16)] public string PrometheusCredentials { get; init; } = "";
 }

@@ -35,6 +35,7 @@ namespace Orchestrator.Model;
 [Union(29, typeof(VolumeMove))]
 [Union(30, typeof(BackupPolicy))]
 [Union(31, typeof(BackupRun))]
+[Union(32, typeof(AutoscaleRecord))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -84,6 +85,7 @@ public enum Table
     VolumeMoves = 29,
     BackupPolicies = 30,
     BackupRuns = 31,
+    Autoscalers = 32,
 }
 
 /// <summary>System data of an object.</summary>

@@ -2,7 +2,9 @@ using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Access;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Images;
+using Orchestrator.Api.Quotas;
 using Orchestrator.Certificates;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Api.VolumeBackups;
@@ -64,13 +66,17 @@ internal sealed class LeaderLoops
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.CreateLogger<LeaderLoops>());
+        var queries = new PrometheusPoller(_store, _context.Time);
         IController[] controllers =
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
+            new AutoscaleController { Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read },
+            new MemoryEvictionController(),
         ];
         foreach (var controller in controllers)
             loops.Start(controller.Name, LoopOf(controller).RunAsync);
+        loops.Start("queries", queries.RunAsync);
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", Keeper().RunAsync);
         loops.Start("level", Levels().RunAsync);

@@ -18,7 +18,10 @@ internal static class EventRules
 
     private static readonly ImmutableArray<string> LifecycleActions = ["create", "update", "remove"];
 
-    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, OfService);
+    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, OfService) with
+    {
+        Actions = [.. LifecycleActions, .. AutoscaleEvents.Actions],
+    };
 
     public static EventRule Nodes { get; } = Lifecycle<Node>(node => node.Description.Hostname, OfNode);
 
@@ -80,6 +83,8 @@ internal static class EventRules
             .In(state.SpecOf(task).Namespace);
         if (task.NodeId is { } id)
             attributes = attributes.Add("node", state.Node(id)?.Description.Hostname ?? id.Value);
+        if (MemoryPressure.HasEvicted(task))
+            attributes = attributes.Add("reason", task.Eviction!.Reason);
         if (task.Status.Container?.ExitCode is { } code)
             attributes = attributes.Add("exitcode", code.ToString(CultureInfo.InvariantCulture));
         return task.Status.Error is { Length: > 0 } error
@@ -103,7 +108,10 @@ internal static class EventRules
     private static Attributes OfNode(Node old, Node next) => StringMap.Empty
         .AddChange("availability", old.Spec.Availability.Word(), next.Spec.Availability.Word())
         .AddChange("role", old.Spec.Role.Word(), next.Spec.Role.Word())
-        .AddChange("state", old.Status.State.Word(), next.Status.State.Word());
+        .AddChange("state", old.Status.State.Word(), next.Status.State.Word())
+        .AddChange("memorypressure", HasPressure(old), HasPressure(next));
+
+    private static string HasPressure(Node node) => MemoryPressure.Of(node) is null ? "false" : "true";
 
     private static Attributes AddChange(this Attributes attributes, string name, string old, string next)
     {

@@ -135,19 +135,22 @@ internal static class StoredKinds
     public static readonly StoredKind<BackupRun> BackupRuns =
         new(Table.BackupRuns, "backup", Formats.Pods) { Events = BackupEvents.Runs };
 
+    public static readonly StoredKind<AutoscaleRecord> Autoscalers =
+        new(Table.Autoscalers, "autoscaler", Formats.Usage) { Events = AutoscaleEvents.Rule };
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
-        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns,
+        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers,
     ];
 
     /// <summary>Indexed by table number.</summary>
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];
 
-    public static IEnumerable<StoredKind> WithEvents => All.Where(kind => kind.Events is not null);
+    public static IEnumerable<StoredKind> WithEvents => All.Where(kind => kind.Events is { Actions.IsEmpty: false });
 
     public static StoredKind Of(Table table) => ByTable[(int)table];
 

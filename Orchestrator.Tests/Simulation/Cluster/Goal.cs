@@ -33,7 +33,7 @@ internal static class Goal
             return service.Job!.Runs.Any(run => run.IsOpen && waiting.All(task => task.Run != run.Number))
                 ? $"{service.Id}: a run goes on"
                 : null;
-        var count = service.Spec.Mode.IsPerNode ? state.Nodes.Values.Count(node => node.TakesTasks) : (int)service.Spec.Mode.Replicas;
+        var count = service.Spec.Mode.IsPerNode ? state.Nodes.Values.Count(node => node.TakesTasks) : (int)state.ReplicasOf(service);
         var places = wanted.Select(task => task.Place).Distinct().Count();
         wanted = [.. wanted.Except(waiting)];
         if (places != count || wanted.DistinctBy(task => task.Place).Count() != wanted.Length)

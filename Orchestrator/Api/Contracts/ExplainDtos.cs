@@ -39,6 +39,9 @@ public sealed record ServiceExplanationDto
 
     /// <summary>Whether its domains work, and why not; null if it has none.</summary>
     public IReadOnlyList<FindingDto>? Domains { get; set; }
+
+    /// <summary>Null unless the service is autoscaled.</summary>
+    public AutoscalingDto? Autoscaling { get; set; }
 }
 
 public sealed record FailingTaskDto

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Doctor;
@@ -45,6 +46,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
             FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
+        explanation.Autoscaling = await AutoscalingExplanation.ReadAsync(manager, state, service, http.RequestAborted);
         await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Allocation;
+using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
@@ -59,11 +60,11 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read)
+        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem
             ? throw ApiException.Bad(problem)
-            : read;
+            : PrometheusSettings.Read(read, current);
     }
 
     private static SwarmSpecDto Write(ClusterSpec spec) => new()

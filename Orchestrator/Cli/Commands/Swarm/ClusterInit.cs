@@ -33,6 +33,7 @@ internal static class ClusterInit
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var spec = new SwarmSpecDto();
+        await PrometheusFlags.RequireSupportAsync(run, ct);
         ClusterSettings.Apply(run, spec);
         var request = new SwarmInitDto
         {
