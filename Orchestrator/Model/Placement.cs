@@ -34,4 +34,5 @@ public enum SchedulingStrategy
     Spread = 0,
     Binpack = 1,
     Random = 2,
+    Usage = 3,
 }

@@ -6,6 +6,7 @@ namespace Orchestrator.Orchestration;
 
 /// <summary>
 /// Moves tasks of services that want it when nodes joined or came back: some at a time, when the nodes have settled.
+/// For services with the usage strategy, it also relieves nodes that stay hot.
 /// </summary>
 public sealed class RebalancingController : IController
 {
@@ -17,9 +18,21 @@ public sealed class RebalancingController : IController
     /// <summary>No node went or came for so long: one that comes back seldom comes alone.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
 
+    /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
+    private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>A node is relieved once it was hot at every check for this long.</summary>
+    private static readonly TimeSpan Sustained = TimeSpan.FromMinutes(2);
+
+    /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
+    private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
+
+    /// <summary>Not stored: a new leader starts its own observation.</summary>
+    private Dictionary<NodeId, DateTimeOffset> _hotSince = [];
+
     public string Name => "rebalancing";
 
-    public TableSet Watches { get; } = new(Table.Nodes, Table.Services, Table.Tasks);
+    public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
         change.Keys is not { } keys || keys.Any(key => Matters(key, change.Snapshot, before)) ? [All] : [];
@@ -28,18 +41,29 @@ public sealed class RebalancingController : IController
     {
         var (state, now) = (context.State, context.Now);
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
+        var hotSince = _hotSince;
+        _hotSince = [];
         if (services.Length == 0)
             return new([], null);
         if (LastChange(state, now) is { } last && last + Settling > now)
             return new([], last + Settling);
-        var scope = new RebalanceScope(services, Budget, WithLocalData: false) { WithGivenUp = false };
-        var plan = Rebalancer.Plan(state, scope, now);
+        var scope = new RebalanceScope(services, Budget, WithLocalData: false)
+        {
+            WithGivenUp = false,
+            NodesToRelieve = hotSince.Where(hot => now - hot.Value >= Sustained).Select(hot => hot.Key).ToHashSet(),
+            MinAge = MinAge,
+        };
+        var plan = Rebalancer.Plan(state, scope, now, context.Usage);
+        foreach (var (node, _) in plan.HotNodes)
+            _hotSince[node.Id] = hotSince.TryGetValue(node.Id, out var since) && since < now ? since : now;
         return new(
             [
                 .. plan.Moves.GroupBy(move => move.Service.Id)
                     .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }),
             ],
-            plan.LeftAlone.Any(left => left.Passes) ? now + Settling : EndOfRest(state, services, now));
+            services.Any(service => Rebalancer.RanksByUsage(service, state)) ? now + LoadCheckPeriod
+            : plan.LeftAlone.Any(left => left.Passes) ? now + Settling
+            : EndOfRest(state, services, now));
     }
 
     /// <summary>When the first task may be moved again of which a move was given up.</summary>
@@ -54,6 +78,8 @@ public sealed class RebalancingController : IController
 
     private static bool Matters(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
+        Table.Clusters => now.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
+            && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
         Table.Nodes => IsOtherwise(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
         Table.Tasks => IsMoving(before, key.Key) && !IsMoving(now, key.Key),

@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Store;
 
 namespace Orchestrator.Scheduling;
@@ -36,6 +37,9 @@ internal sealed class Candidate
     public Node Node { get; }
 
     public NodeUsage Usage { get; set; }
+
+    /// <summary>Current only while <see cref="NodeLoads.IsActive"/>.</summary>
+    public NodeLoad? Load { get; set; }
 
     /// <summary>What may be promised of it to tasks, all together.</summary>
     public NodeResources Capacity { get; }

@@ -1,5 +1,7 @@
 using Orchestrator.Model;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling;
 
@@ -19,13 +21,17 @@ internal sealed class CandidateTable
     private readonly double _overcommit;
     private long _groups;
 
-    public CandidateTable(StateSnapshot state)
+    public CandidateTable(StateSnapshot state, UsageSnapshot? usage = null)
     {
         _overcommit = OvercommitOf(state);
         _candidates = [.. state.Nodes.Values.Select(
             (node, at) => new Candidate(at, node, state.UsageOf(node.Id), _overcommit))];
         _byId = _candidates.ToDictionary(candidate => candidate.Node.Key, StringComparer.Ordinal);
+        Loads = new NodeLoads(this);
+        Loads.BeginRun(state, usage);
     }
+
+    public NodeLoads Loads { get; }
 
     public ReadOnlySpan<Candidate> All => _candidates;
 
@@ -46,10 +52,11 @@ internal sealed class CandidateTable
 
     /// <summary>Goes on with the next state.</summary>
     /// <returns>false when a node came or went, or all changed: the table is of no use then</returns>
-    public bool TryFollow(StateSnapshot state)
+    public bool TryFollow(StateSnapshot state, UsageSnapshot? usage = null)
     {
         if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)
             return false;
+        Loads.BeginRun(state, usage);
         using var usages = state.UsageByNode.GetEnumerator();
         var hasUsage = usages.MoveNext();
         var at = 0;
@@ -57,8 +64,8 @@ internal sealed class CandidateTable
         {
             while (hasUsage && string.CompareOrdinal(usages.Current.Key, node.Key) < 0)
                 hasUsage = usages.MoveNext();
-            var usage = hasUsage && usages.Current.Key == node.Key ? usages.Current.Value : NodeUsage.None;
-            if (!TryFollow(at++, node, usage))
+            var reserved = hasUsage && usages.Current.Key == node.Key ? usages.Current.Value : NodeUsage.None;
+            if (!TryFollow(at++, node, reserved))
                 return false;
         }
         return true;

@@ -3,6 +3,7 @@ using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Scheduling.Expressions;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling;
 
@@ -15,9 +16,10 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
     /// <param name="preferred">wins among the nodes that satisfy the most soft constraints and affinities</param>
     /// <param name="seed">unique for each container; the strategy random draws from it</param>
     public static ContainerPlacement Choose(
-        StateSnapshot state, ServiceSpec spec, Func<Node, string?> objection, NodeId? preferred, string seed)
+        StateSnapshot state, ServiceSpec spec, Func<Node, string?> objection, NodeId? preferred, string seed,
+        UsageSnapshot? usage = null)
     {
-        var (table, addresses) = (new CandidateTable(state), new TaskAddresses());
+        var (table, addresses) = (new CandidateTable(state, usage), new TaskAddresses());
         addresses.Begin(state);
         var request = new SchedulingRequest(new ServiceId(seed), 0, spec, state);
         var group = new SpecialNodes(request, table, new Neighbours(state, table), new RunNetworks(state, addresses));

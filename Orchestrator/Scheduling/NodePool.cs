@@ -19,11 +19,13 @@ internal sealed class NodePool
     private readonly PlacementBranch?[] _leaves;
     private readonly List<int> _parked = [];
     private int _seen;
+    private int _epoch;
 
     /// <param name="group">the first of those that ask for it</param>
     public NodePool(SpecialNodes group, CandidateTable table)
     {
         (_request, _table, _seen) = (group.Request, table, table.Journal.Count);
+        _epoch = table.Loads.Epoch;
         _positions = new int[table.Count];
         Array.Fill(_positions, RankedNodes.Nowhere);
         _leaves = new PlacementBranch?[table.Count];
@@ -66,6 +68,9 @@ internal sealed class NodePool
     /// <summary>Takes up what has changed since the last call, by any group.</summary>
     public void CatchUp(SpecialNodes group)
     {
+        if (_request.Demand is not null
+            && (_epoch != _table.Loads.Epoch || _table.Journal.Count - _seen > _table.Count))
+            RevalueAll(group);
         for (; _seen < _table.Journal.Count; _seen++)
         {
             var node = _table.Journal[_seen];
@@ -90,6 +95,18 @@ internal sealed class NodePool
             if (_positions[node] == RankedNodes.Nowhere && NodeFilters.Room.PassAll(group, _table[node]))
                 _leaves[node]?.Nodes.Push(node, NodeRank.Of(_request, _table[node]));
         _parked.Clear();
+    }
+
+    /// <summary>After a new usage snapshot, or when that is less work than reading the journal.</summary>
+    private void RevalueAll(SpecialNodes group)
+    {
+        for (; _seen < _table.Journal.Count; _seen++)
+            if (_table.Journal[_seen] is var node and < 0)
+                Replace(group, _table[~node]);
+        foreach (var candidate in _table.All)
+            if (_leaves[candidate.Index] is not null)
+                Revalue(group, candidate);
+        _epoch = _table.Loads.Epoch;
     }
 
     /// <summary>The node itself is another than it was.</summary>

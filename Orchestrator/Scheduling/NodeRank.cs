@@ -7,7 +7,8 @@ namespace Orchestrator.Scheduling;
 /// </summary>
 /// <param name="Unmet">constraints that are wishes, and that it does not meet</param>
 /// <param name="Share">
-/// millionths of CPU and memory that are reserved after placing, summed over what is asked for; negative for binpack
+/// millionths of CPU and memory that are reserved after placing, summed over what is asked for; negative for binpack;
+/// for the usage strategy, the node's load after placing
 /// </param>
 /// <param name="Tasks">negative for binpack</param>
 internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong Tie) : IComparable<NodeRank>
@@ -19,6 +20,9 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
 
     public static NodeRank Of(SchedulingRequest request, Candidate candidate)
     {
+        if (request.Demand is { } demand)
+            return new(request.UnmetWishes(candidate.Node), candidate.Load!.ScoreWith(demand.Size),
+                candidate.Usage.Tasks, candidate.Tie);
         var sign = request.Strategy == SchedulingStrategy.Binpack ? -1 : 1;
         return new(request.UnmetWishes(candidate.Node), sign * ShareAfter(request, candidate),
             sign * candidate.Usage.Tasks, candidate.Tie);

@@ -2,7 +2,7 @@ using Orchestrator.Primitives;
 
 namespace Orchestrator.Scheduling;
 
-/// <summary>Places the tasks of a group, each on the best node that is left: spread and binpack.</summary>
+/// <summary>Places the tasks of a group, each on the best node that is left: spread, binpack and usage.</summary>
 /// <remarks>
 /// There are two sorts of nodes. The known ones are special for this group: its service has tasks there or failed
 /// there, or an affinity matches. Each has a rank of its own. For all others those parts of a rank are equal, so they

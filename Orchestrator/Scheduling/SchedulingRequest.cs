@@ -3,6 +3,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Templating;
 using Orchestrator.Scheduling.Expressions;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Store;
 
 namespace Orchestrator.Scheduling;
@@ -17,6 +18,7 @@ internal sealed class SchedulingRequest
     public SchedulingRequest(ServiceId service, ulong revision, ServiceSpec spec, StateSnapshot state)
     {
         (Service, Revision, Spec) = (service, revision, spec);
+        var current = state.Service(service)?.Spec ?? spec;
         _reserved = spec.Template.TotalReservations() ?? Nothing;
         Generic = [.. _reserved.Generic.Where(resource => resource.Count != 0)];
         var constraints = ParsedConstraints.Of(spec);
@@ -30,7 +32,7 @@ internal sealed class SchedulingRequest
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.HavePodFields(state, spec.Template);
-        Needs = OptionRules.RequiredAbilities(spec, state.Service(service)?.Spec ?? spec)
+        Needs = OptionRules.RequiredAbilities(spec, current)
             | (spec.Namespace.Length > 0 || Networks.Any(static one => !one.SharedWith.IsEmpty)
                 ? AgentAbilities.Teams : 0)
             | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
@@ -38,12 +40,14 @@ internal sealed class SchedulingRequest
             | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
             | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
             | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
-        Restrictions = spec.Restrictions | (state.Service(service)?.Spec.Restrictions ?? HostRestrictions.None);
+        Restrictions = spec.Restrictions | current.Restrictions;
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
-        Needs |= GatewayNeeds.Of(state, state.Service(service)?.Spec ?? spec, Networks);
+        Needs |= GatewayNeeds.Of(state, current, Networks);
         Needs |= ServiceNameNeeds.Of(state, Networks);
         Dependencies = Model.Dependencies.Of(spec);
-        Strategy = ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
+        // Changing the strategy replaces no tasks, so their revision may name an earlier one.
+        Strategy = StrategyOf(current, state);
+        Replicas = (int)Math.Min(int.MaxValue, current.Mode.AtOnce);
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
             !NodeNetworks.Has(attachment.Network)
                 && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
@@ -53,6 +57,9 @@ internal sealed class SchedulingRequest
     public static SchedulingRequest Of(Service service, StateSnapshot state) => new(
         service.Id, service.TemplateRevision, state.Revision(service.Id, service.TemplateRevision)!.Spec, state);
 
+    public static SchedulingStrategy StrategyOf(ServiceSpec spec, StateSnapshot state) =>
+        ServiceOptions.Strategy.Of(spec) ?? state.Cluster?.Spec.Strategy ?? SchedulingStrategy.Spread;
+
     public ServiceId Service { get; }
 
     public ulong Revision { get; }
@@ -60,6 +67,12 @@ internal sealed class SchedulingRequest
     public ServiceSpec Spec { get; }
 
     public SchedulingStrategy Strategy { get; }
+
+    /// <summary>Only for the usage strategy. <see cref="SpecialNodes"/> sets it from the run's snapshot.</summary>
+    public TaskDemand? Demand { get; set; }
+
+    /// <summary>How many tasks the service runs at once.</summary>
+    public int Replicas { get; }
 
     public long NanoCpus => _reserved.NanoCpus;
 
@@ -151,7 +164,7 @@ internal sealed class SchedulingRequest
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
                 Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"],
                 [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}"]);
-            return new PoolKey(Strategy, NanoCpus, MemoryBytes, rest);
+            return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.Class ?? 0, rest);
         }
     }
 
@@ -170,4 +183,5 @@ internal sealed class SchedulingRequest
 }
 
 /// <param name="Rest">all else that is asked, as text</param>
-internal readonly record struct PoolKey(SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, string Rest);
+internal readonly record struct PoolKey(
+    SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int DemandClass, string Rest);

@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Affinities;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Scheduling.Locality;
 using Orchestrator.Scheduling.Sharing;
 using Orchestrator.Store;
@@ -14,6 +15,12 @@ internal sealed class SpecialNodes
     /// <summary>From so many on, within <see cref="FailureWindow"/>, a node comes after all that do better.</summary>
     public const int ManyFailures = 3;
 
+    /// <summary>
+    /// The usage strategy adds this load to a node that has all other tasks of the service, and a proportional part to
+    /// a node that has some. An idle node therefore does not become a single point of failure.
+    /// </summary>
+    private const long AllReplicasPenalty = 75 * NodeLoad.OnePercent;
+
     public static readonly TimeSpan FailureWindow = TimeSpan.FromMinutes(5);
 
     private readonly CandidateTable _table;
@@ -26,6 +33,11 @@ internal sealed class SpecialNodes
         SchedulingRequest request, CandidateTable table, Neighbours neighbours, RunNetworks networks)
     {
         (Request, _table, _group, Networks) = (request, table, table.NextGroup(), networks);
+        if (request.Strategy == SchedulingStrategy.Usage)
+        {
+            table.Loads.Activate(neighbours.Placed);
+            request.Demand = table.Loads.DemandOf(request);
+        }
         (_affinities, _dependencies) = (neighbours.AffinitiesOf(request), neighbours.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
             foreach (var node in _affinities.NodesApart())
@@ -91,8 +103,7 @@ internal sealed class SpecialNodes
         // A port that something else holds there fails each time: the next try takes another.
         LastGrant = Grants.Choose(this, candidate.Node, candidate.Usage, candidate.FailuresIn(_group),
             _dependencies.Choose(candidate));
-        candidate.Usage = candidate.Usage.With(Request.Spec, LastGrant, +1);
-        Know(candidate).AddTasks(1);
+        Occupy(candidate, LastGrant);
         var unmet = _affinities.UnmetWishesOfUnknown;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
@@ -106,8 +117,7 @@ internal sealed class SpecialNodes
     public void Claim(Candidate candidate, NodeUsage left)
     {
         var grant = Grants.Choose(this, candidate.Node, left, skipped: 0, _dependencies.Choose(candidate));
-        candidate.Usage = candidate.Usage.With(Request.Spec, grant, +1);
-        Know(candidate).AddTasks(1);
+        Occupy(candidate, grant);
         foreach (var node in _affinities.Place(candidate))
             Know(_table[node]);
     }
@@ -144,11 +154,26 @@ internal sealed class SpecialNodes
     private GroupRank RankOf(Candidate candidate, NodeRank rank, int unmet)
     {
         var failures = candidate.FailuresIn(_group);
+        // The usage strategy also spreads sidecars evenly over their targets.
+        var spreads = Request.Demand is null ? Request.Strategy == SchedulingStrategy.Spread : !_dependencies.IsEmpty;
+        if (Request.Demand is not null && !spreads)
+            rank = rank with
+            {
+                Share = rank.Share + (AllReplicasPenalty * StayingOn(candidate) / Math.Max(1, Request.Replicas - 1)),
+            };
         return new GroupRank(
             failures >= ManyFailures ? failures : 0,
             rank.Unmet + unmet,
-            Request.Strategy == SchedulingStrategy.Spread ? _dependencies.Load(candidate, StayingOn(candidate)) : 0,
+            spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0,
             rank with { Unmet = 0 });
+    }
+
+    private void Occupy(Candidate candidate, TaskGrant? grant)
+    {
+        candidate.Usage = candidate.Usage.With(Request.Spec, grant, +1);
+        if (_table.Loads.IsActive)
+            _table.Loads.Add(candidate, Request);
+        Know(candidate).AddTasks(1);
     }
 
     private Candidate[] Candidates(List<int> nodes) => nodes.Count == 0 ? [] : [.. nodes.Select(node => _table[node])];

@@ -25,6 +25,7 @@ internal static class ApiWords
         SchedulingStrategy.Spread => "spread",
         SchedulingStrategy.Binpack => "binpack",
         SchedulingStrategy.Random => "random",
+        SchedulingStrategy.Usage => "usage",
     };
 
     public static string Of(JobOutcome outcome) => outcome switch

@@ -5,6 +5,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
+using Orchestrator.Api.Placements;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -75,6 +76,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             request, surveys.Found.ToDictionary(survey => survey.Engine.Node!.Id, survey => survey.Value),
             surveys.Missing.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
             context.Node.Status.NodeId);
+        var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
         NodeId node = default;
         // One at a time: of concurrent placements, the log would accept only one.
         await context.Placing.WaitAsync(ct);
@@ -83,7 +85,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             await _manager.UntilAcceptedAsync(state =>
             {
                 ct.ThrowIfCancellationRequested();
-                var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow());
+                var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow(), usage);
                 node = reserved.NodeId;
                 return ContainerPlanner.Reserve(state, reserved);
             }, CancellationToken.None, MaxAttempts);

@@ -3,6 +3,7 @@ using Orchestrator.Api.Engines;
 using Orchestrator.Model;
 using Orchestrator.Scheduling;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Api.Containers;
 
@@ -20,7 +21,7 @@ internal sealed class ContainerPlanner(
 
     /// <returns>the record that reserves the container's name and resources</returns>
     /// <exception cref="ApiException">never a 404, which clients take for a missing image</exception>
-    public StandaloneContainer Plan(StateSnapshot state, string id, DateTimeOffset now)
+    public StandaloneContainer Plan(StateSnapshot state, string id, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         RequireFreeName(state);
         var predecessor = PredecessorOf(state);
@@ -49,7 +50,7 @@ internal sealed class ContainerPlanner(
         };
         var placement = ContainerPlacement.Choose(
             predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
-            spec, node => ObjectionTo(node, requirements), predecessor?.NodeId, id);
+            spec, node => ObjectionTo(node, requirements), predecessor?.NodeId, id, usage);
         return new StandaloneContainer
         {
             Id = id,

@@ -212,11 +212,14 @@ public sealed record PlannedNodeDto
 /// <summary>What the scheduler would do with one task now, and why.</summary>
 public sealed record PlacementDecisionDto
 {
-    /// <summary><c>spread</c>, <c>binpack</c> or <c>random</c>.</summary>
+    /// <summary><c>spread</c>, <c>binpack</c>, <c>random</c> or <c>usage</c>.</summary>
     public string Strategy { get; set; } = "";
 
     /// <summary>What is spread over before nodes, outermost first.</summary>
     public IReadOnlyList<string>? SpreadOver { get; set; }
+
+    /// <summary>Only with the usage strategy, for a service that has samples.</summary>
+    public UsualTaskUsageDto? TaskUsage { get; set; }
 
     /// <summary>Of the cluster.</summary>
     public int Nodes { get; set; }
@@ -292,5 +295,40 @@ public sealed record NodeScoreDto
     /// <summary>Of CPU and memory that it asks for, after placing, added up.</summary>
     public double ReservedPercent { get; set; }
 
+    /// <summary>Only with the usage strategy.</summary>
+    public LoadScoreDto? Load { get; set; }
+
     public int Tasks { get; set; }
+}
+
+/// <summary>The score by which the usage strategy ranks a node, and its inputs.</summary>
+public sealed record LoadScoreDto
+{
+    /// <summary>With the task, the weights, and the penalty for the service's replicas on the node.</summary>
+    public double Percent { get; set; }
+
+    /// <summary>Predicted without the task, as are memory and network.</summary>
+    public double CpuPercent { get; set; }
+
+    public double MemoryPercent { get; set; }
+
+    public double NetworkPercent { get; set; }
+
+    public int Replicas { get; set; }
+
+    public double Weight { get; set; }
+
+    /// <summary>The node has no samples, so its usage is estimated from its tasks.</summary>
+    public bool Estimated { get; set; }
+}
+
+/// <summary>What one task of a service usually uses.</summary>
+public sealed record UsualTaskUsageDto
+{
+    public double Cpus { get; set; }
+
+    public long MemoryBytes { get; set; }
+
+    /// <summary>In the busier direction.</summary>
+    public long NetworkBytesPerSecond { get; set; }
 }

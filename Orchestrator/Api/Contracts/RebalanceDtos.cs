@@ -26,6 +26,16 @@ public sealed record RebalanceDto
     /// <summary>Moves that were begun before.</summary>
     [JsonIgnore(Condition = Never)]
     public int UnderWay { get; set; }
+
+    /// <summary>The hottest nodes that stay hot after these moves, if a service has the usage strategy.</summary>
+    public IReadOnlyList<HotNodeDto>? HotNodes { get; set; }
+}
+
+public sealed record HotNodeDto
+{
+    public string Name { get; set; } = "";
+
+    public double LoadPercent { get; set; }
 }
 
 /// <summary>One task that another replaces in its slot, elsewhere.</summary>

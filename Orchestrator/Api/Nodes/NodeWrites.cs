@@ -1,4 +1,5 @@
 using Orchestrator.Api.Common;
+using Orchestrator.Api.Placements;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
@@ -23,6 +24,7 @@ internal static class NodeWrites
         Texts.Labels("Labels", spec.Labels, before.Labels);
         if (Draining.ProblemOf(spec) is { } problem)
             throw ApiException.Bad(problem);
+        UsagePlacement.Check(manager, spec, before);
         if (spec.Labels.ContainsKey(LabelNames.MoveVolumes) && !before.Labels.ContainsKey(LabelNames.MoveVolumes))
             ClusterLevel.Require(manager, Formats.Pods, "volume moves");
         return manager.UntilAcceptedAsync(state =>

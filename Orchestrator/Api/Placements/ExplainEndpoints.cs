@@ -40,8 +40,9 @@ internal sealed class ExplainEndpoints(ApiContext context)
             ?? all.FirstOrDefault();
         var revision = waiting?.Revision ?? state.Revision(service.Id, service.TemplateRevision)
             ?? throw ApiException.Missing($"service {service.Id} has no revision {service.TemplateRevision}");
+        var usage = await UsagePlacement.ReadAsync(manager, [service.Spec], http.RequestAborted);
         var explanation = ExplainMapper.Write(
-            state, service, waiting, new Explainer(state, Now).Explain(revision),
+            state, service, waiting, new Explainer(state, Now, usage).Explain(revision),
             FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
@@ -56,34 +57,42 @@ internal sealed class ExplainEndpoints(ApiContext context)
         }).OrderBy(task => task.Slot),
     ];
 
-    private Task ExplainTaskAsync(HttpContext http)
+    private async Task ExplainTaskAsync(HttpContext http)
     {
-        var state = context.RequireManager(http).State;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         var task = Lookups.Task(state, http.RouteText("id"));
         var revision = state.Revision(task.ServiceId, task.Revision);
+        var usage = await UsagePlacement.ReadAsync(
+            manager, state.Service(task.ServiceId) is { } service ? [service.Spec] : [], http.RequestAborted);
         var next = state.IsUnplaced(task) && revision is not null
-            ? new Explainer(state, Now).Explain(revision, task)
+            ? new Explainer(state, Now, usage).Explain(revision, task)
             : null;
-        return Respond.JsonAsync(
+        await Respond.JsonAsync(
             http,
             ExplainMapper.Write(
-                state, task, Explainer.VerdictOf(state, task, Now), next, FailingSlot.Of(state, task, Now)),
+                state, task, Explainer.VerdictOf(state, task, Now, usage), next, FailingSlot.Of(state, task, Now)),
             WireJson.Default.TaskExplanationDto);
     }
 
-    private Task ExplainNodeAsync(HttpContext http)
+    private async Task ExplainNodeAsync(HttpContext http)
     {
-        var state = context.RequireManager(http).State;
+        var manager = context.RequireManager(http);
+        var state = manager.State;
         var node = Lookups.Node(state, http.RouteText("id"));
-        return Respond.JsonAsync(
-            http, ExplainMapper.Write(NodeExplanation.Of(state, node, Now)), WireJson.Default.NodeExplanationDto);
+        var usage = await UsagePlacement.ReadAsync(
+            manager, state.Services.Values.Select(service => service.Spec), http.RequestAborted);
+        await Respond.JsonAsync(
+            http, ExplainMapper.Write(NodeExplanation.Of(state, node, Now, usage)),
+            WireJson.Default.NodeExplanationDto);
     }
 
     private async Task PlanServiceAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
-        var plan = ServiceWrites.Plan(manager, spec);
+        var plan = ServiceWrites.Plan(
+            manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
         await Respond.JsonAsync(
             http, ExplainMapper.Write(plan, SpecWarnings.Of(spec, manager.State)), WireJson.Default.PlacementPlanDto);
     }

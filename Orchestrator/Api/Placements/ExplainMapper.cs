@@ -114,6 +114,12 @@ internal static class ExplainMapper
     {
         Strategy = ApiWords.Of(explanation.Strategy),
         SpreadOver = Wire.ListOrNull(explanation.SpreadOver, key => key),
+        TaskUsage = explanation.TaskUsage is not { } used ? null : new()
+        {
+            Cpus = used.Cpu,
+            MemoryBytes = (long)used.Memory,
+            NetworkBytesPerSecond = (long)Math.Max(used.NetworkIn, used.NetworkOut),
+        },
         Nodes = explanation.Nodes,
         Fitting = explanation.Fitting,
         Alike = explanation.Alike,
@@ -163,6 +169,16 @@ internal static class ExplainMapper
         TasksInBranches = Wire.ListOrNull(score.TasksInBranches, tasks => tasks),
         TasksOfService = score.TasksOfService,
         ReservedPercent = score.ReservedPercent,
+        Load = score.Load is not { } load ? null : new()
+        {
+            Percent = load.Percent,
+            CpuPercent = load.CpuPercent,
+            MemoryPercent = load.MemoryPercent,
+            NetworkPercent = load.NetworkPercent,
+            Replicas = load.Replicas,
+            Weight = load.Weight,
+            Estimated = load.IsEstimate,
+        },
         Tasks = score.Tasks,
     };
 

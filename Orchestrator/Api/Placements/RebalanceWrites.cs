@@ -1,12 +1,14 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Scheduling.Rebalancing;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Api.Placements;
 
 /// <summary>Marks tasks that are to run elsewhere; the rest follows from that.</summary>
 /// <param name="services">what the user names; none = all</param>
-internal sealed class RebalanceWrites(ManagerContext manager, IReadOnlyList<string> services, int maxMoves)
+internal sealed class RebalanceWrites(
+    ManagerContext manager, IReadOnlyList<string> services, int maxMoves, UsageSnapshot usage)
 {
     public RebalancePlan Plan(StateSnapshot state)
     {
@@ -15,7 +17,7 @@ internal sealed class RebalanceWrites(ManagerContext manager, IReadOnlyList<stri
         var scope = services.Count == 0
             ? new RebalanceScope(state.Services.Values, maxMoves, WithLocalData: false)
             : new RebalanceScope(named, maxMoves, WithLocalData: true);
-        return Rebalancer.Plan(state, scope, manager.Time.GetUtcNow());
+        return Rebalancer.Plan(state, scope, manager.Time.GetUtcNow(), usage);
     }
 
     /// <returns>what was begun</returns>

@@ -10,6 +10,7 @@ using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Api.Services;
 
@@ -27,7 +28,7 @@ internal static class ServiceWrites
     /// <summary>
     /// Where the tasks of such a service would go; refused as its creation would be, and nothing is written.
     /// </summary>
-    public static PlacementPlan Plan(ManagerContext manager, ServiceSpec spec)
+    public static PlacementPlan Plan(ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
         var service = New(manager, spec, "");
         var transaction = Transaction.Of([.. Creation(manager.State, service)]);
@@ -35,7 +36,7 @@ internal static class ServiceWrites
         var state = StateStore.After(manager.State, transaction, out var refusal);
         Invariant.Require(refusal is null,
             $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
-        return PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow());
+        return PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow(), usage);
     }
 
     private static Service New(ManagerContext manager, ServiceSpec spec, string registryAuth)

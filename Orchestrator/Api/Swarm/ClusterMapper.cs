@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Allocation;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Placements;
 using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -59,7 +60,7 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read)
+        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? UsagePlacement.Validate(read, current)
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem
             ? throw ApiException.Bad(problem)

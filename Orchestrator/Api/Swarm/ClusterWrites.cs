@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Placements;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Security;
@@ -26,6 +27,7 @@ internal static class ClusterWrites
         Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
         if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
             ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
+        UsagePlacement.RequireLevel(manager, next.Spec, cluster.Spec);
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);

@@ -19,7 +19,7 @@ public static class ServiceOptions
         "swarmnet.strategy", Optional(Choice(
         [
             ("spread", SchedulingStrategy.Spread), ("binpack", SchedulingStrategy.Binpack),
-            ("random", SchedulingStrategy.Random),
+            ("random", SchedulingStrategy.Random), ("usage", SchedulingStrategy.Usage),
         ], StringComparison.OrdinalIgnoreCase)))
     {
         Flag = "--strategy",
@@ -52,7 +52,7 @@ public static class ServiceOptions
         "swarmnet.rebalance", Choice([("auto", true), ("off", false)]), "off")
     {
         Flag = "--rebalance",
-        Help = "Rebalance tasks when nodes join or recover",
+        Help = "Rebalance tasks when nodes join or recover, and with the usage strategy when a node stays hot",
     });
 
     // Dependencies
@@ -321,8 +321,7 @@ public static class ServiceOptions
     {
         foreach (var option in GatewayOptions.All.Concat(HttpOptions.All).Concat(CanaryOptions.All)
             .Concat(NetworkPolicyOptions.All).Concat(PodOptions.All).Concat(ContainerOptions.All)
-            .Concat(IdentityOptions.All).Concat(AutoscaleOptions.All).Concat(ActivationOptions.All)
-            .Concat(UsageOptions.All))
+            .Concat(IdentityOptions.All).Concat(AutoscaleOptions.All).Concat(ActivationOptions.All))
             ByLabel.Add(option.Label, option);
     }
 

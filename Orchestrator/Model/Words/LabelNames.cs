@@ -12,10 +12,12 @@ public static class LabelNames
     public const string Overcommit = "swarmnet.overcommit";
     public const string RescheduleAfter = "swarmnet.reschedule-after";
     public const string SuspectAfter = "swarmnet.suspect-after";
+    public const string UsageWeights = "swarmnet.usage-weights";
 
     // Of a node.
     public const string DrainDeadline = "swarmnet.drain-deadline";
     public const string MoveVolumes = "swarmnet.move-volumes";
+    public const string NodeWeight = "swarmnet.weight";
     public const string Slots = "swarmnet.slots";
 
     // In answers of the API only: among the engine's labels of a node, and the labels of a task.
@@ -71,9 +73,10 @@ public static class LabelNames
     /// <summary>No label, but an option of an endpoint: which attachment of the cluster it stands for.</summary>
     public const string AttachOption = "swarmnet.attach";
 
-    public static ImmutableArray<string> OfCluster { get; } = [DownAfter, Overcommit, RescheduleAfter, SuspectAfter];
+    public static ImmutableArray<string> OfCluster { get; } =
+        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, UsageWeights];
 
-    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, Slots];
+    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
 
     /// <summary>Set by swarmnet itself. Tools copy them into specs, which causes no warning.</summary>
     public static ImmutableArray<string> Generated { get; } =

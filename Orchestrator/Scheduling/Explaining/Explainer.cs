@@ -1,6 +1,8 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Explaining;
 
@@ -15,10 +17,10 @@ public sealed class Explainer
     private readonly SchedulingRun _run;
 
     /// <param name="now">failures of tasks are counted back from here</param>
-    public Explainer(StateSnapshot state, DateTimeOffset now)
+    public Explainer(StateSnapshot state, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         state = state.Unscoped; // all namespaces compete for the nodes
-        (_state, _table) = (state, new CandidateTable(state));
+        (_state, _table) = (state, new CandidateTable(state, usage));
         var networks = new RunNetworks(state, new TaskAddresses(state));
         _run = new SchedulingRun(state, networks, new NodePools(_table), now, seed: 0);
     }
@@ -43,11 +45,14 @@ public sealed class Explainer
         {
             Strategy = group.Request.Strategy,
             SpreadOver = [.. group.Request.Branches.Select(attribute => attribute.Key)],
+            TaskUsage = group.Request.Demand is { IsMeasured: true, Expected: var used }
+                ? new((double)used.Cpu / LoadVector.Core, used.Memory, used.In, used.Out)
+                : null,
             Nodes = _table.Count,
             Fitting = ordered.Count,
             Alike = AlikeOf(group, ordered),
             Best = [.. ordered.Take(Explanation.MostFitting)
-                .Select(node => new FittingNode(node.Candidate.Node, node.Score))],
+                .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
             Refusals = [.. RefusalReason.MostFirst(counts)
                 .Select(count => RefusalsOf(group, count.Key, refusing[count.Key]))],
             Reason = ordered.Count > 0 ? ""
@@ -63,19 +68,20 @@ public sealed class Explainer
         var candidate = _table.Find(node.Key)!;
         if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
             return RefusalOf(group, filter, candidate);
-        return new FittingNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).Score);
+        return new FittingNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
     }
 
     /// <summary>
     /// Whether the task's own node would take it again, were it not there yet; null where it has none.
     /// </summary>
-    public static NodeVerdict? VerdictOf(StateSnapshot state, ServiceTask task, DateTimeOffset now)
+    public static NodeVerdict? VerdictOf(
+        StateSnapshot state, ServiceTask task, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         if (task.NodeId is not { } id || state.Node(id) is not { } node
             || state.Revision(task.ServiceId, task.Revision) is not { } revision)
             return null;
         var without = StateStore.After(state, Transaction.Of(Change.Delete(task)), out _);
-        return without is null ? null : new Explainer(without, now).VerdictOf(revision, node, task);
+        return without is null ? null : new Explainer(without, now, usage).VerdictOf(revision, node, task);
     }
 
     private SpecialNodes StandingOf(ServiceRevision revision, ServiceTask? task)

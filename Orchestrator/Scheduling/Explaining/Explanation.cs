@@ -16,6 +16,9 @@ public sealed record Explanation
     /// <summary>What the tasks are spread over before nodes, outermost first, as <c>node.labels.zone</c>.</summary>
     public required ImmutableArray<string> SpreadOver { get; init; }
 
+    /// <summary>The usual usage of one task; null without samples, and for strategies that do not rank by it.</summary>
+    public UsageRates? TaskUsage { get; init; }
+
     public required int Nodes { get; init; }
 
     /// <summary>How many nodes would take it.</summary>
@@ -71,6 +74,31 @@ public sealed record NodeScore
     /// </summary>
     public required double ReservedPercent { get; init; }
 
+    /// <summary>Only for the usage strategy, where it takes the place of <see cref="ReservedPercent"/>.</summary>
+    public LoadScore? Load { get; init; }
+
     /// <summary>All tasks there; more is better with binpack.</summary>
     public required int Tasks { get; init; }
+}
+
+/// <summary>The score by which the usage strategy ranks a node, and its inputs.</summary>
+public sealed record LoadScore
+{
+    /// <summary>With the task, the weights, and the penalty for <see cref="Replicas"/>.</summary>
+    public required double Percent { get; init; }
+
+    /// <summary>Predicted without the task, as are memory and network.</summary>
+    public required double CpuPercent { get; init; }
+
+    public required double MemoryPercent { get; init; }
+
+    public required double NetworkPercent { get; init; }
+
+    /// <summary>The service's tasks on the node.</summary>
+    public required int Replicas { get; init; }
+
+    public required double Weight { get; init; }
+
+    /// <summary>The node has no samples, so its usage is estimated from its tasks.</summary>
+    public required bool IsEstimate { get; init; }
 }

@@ -1,18 +1,31 @@
 using Orchestrator.Model;
+using Orchestrator.Scheduling.Loads;
 
 namespace Orchestrator.Scheduling.Explaining;
 
 /// <param name="TasksInBranches">of the group's service, for each level of its placement preferences</param>
 internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, ImmutableArray<int> TasksInBranches)
 {
-    public NodeScore Score => new()
+    public NodeScore ScoreIn(SpecialNodes group) => new()
     {
         Failures = Rank.Failures,
         UnmetWishes = Rank.Unmet,
         TasksInBranches = TasksInBranches,
         TasksOfService = Rank.TasksOfService,
-        ReservedPercent = Math.Abs(Rank.Rest.Share) / NodeRank.OnePercent,
+        ReservedPercent = group.Request.Demand is null ? Math.Abs(Rank.Rest.Share) / NodeRank.OnePercent : 0,
+        Load = group.Request.Demand is null ? null : LoadOf(Candidate.Load!, group.StayingOn(Candidate)),
         Tasks = Math.Abs(Rank.Rest.Tasks),
+    };
+
+    private LoadScore LoadOf(NodeLoad load, int replicas) => new()
+    {
+        Percent = (double)Rank.Rest.Share / NodeLoad.OnePercent,
+        CpuPercent = 100.0 * load.Used.Cpu / load.Capacity.Cpu,
+        MemoryPercent = 100.0 * load.Used.Memory / load.Capacity.Memory,
+        NetworkPercent = 100.0 * load.Used.Network / load.Capacity.Network,
+        Replicas = replicas,
+        Weight = load.Weight,
+        IsEstimate = load.Reading.Sample is null,
     };
 }
 

@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Explaining;
 
@@ -12,9 +13,9 @@ public sealed record NodeExplanation(
 {
     public const int MostWaiting = 1000;
 
-    public static NodeExplanation Of(StateSnapshot state, Node node, DateTimeOffset now)
+    public static NodeExplanation Of(StateSnapshot state, Node node, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        var explainer = new Explainer(state, now);
+        var explainer = new Explainer(state, now, usage);
         WaitingTasks[] waiting = [.. WaitingTasks.Of(state)];
         return new(
             node, state.UsageOf(node.Id), Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0),

@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Explaining;
 
@@ -19,18 +20,19 @@ public sealed record PlacementPlan(
     public ImmutableArray<PushedOut> PushedOut { get; init; } = [];
 
     /// <param name="state">holds the service and its revision, and none of its tasks</param>
-    public static PlacementPlan Of(StateSnapshot state, Service service, DateTimeOffset now)
+    public static PlacementPlan Of(
+        StateSnapshot state, Service service, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         ServiceTask[] tasks = [.. TasksOf(state, service, now).Take(MostTasks)];
         var (count, waiting) = (tasks.Length, After(state, tasks.Select(Change.Create)));
-        var decision = new Scheduler().Decide(waiting, now, state.Index);
+        var decision = new Scheduler().Decide(waiting, now, state.Index, usage: usage);
         var own = decision.Placed.Where(placed => placed.Task.ServiceId == service.Id).ToArray();
         var asked = own.Length == count ? state : After(waiting, decision.Placed.Select(Assign));
         return new(
             count, own.Length,
             [.. own.GroupBy(placed => placed.Node).Select(node => (node.Key, node.Count()))
                 .OrderByDescending(node => node.Item2).ThenBy(node => node.Key.Key, StringComparer.Ordinal)],
-            new Explainer(asked, now).Explain(asked.Revision(service.Id, service.TemplateRevision)!))
+            new Explainer(asked, now, usage).Explain(asked.Revision(service.Id, service.TemplateRevision)!))
         {
             PushedOut = [.. decision.Preempted.Where(made => made.For.ServiceId == service.Id)
                 .Select(made => new PushedOut(made.Node, [.. made.Victims.Select(state.NameOf)]))],

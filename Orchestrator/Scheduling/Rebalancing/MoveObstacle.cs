@@ -13,10 +13,10 @@ internal static class MoveObstacle
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated)
             return new(service, "not a replicated service", Passes: false);
-        var strategy = SchedulingRequest.Of(service, state).Strategy;
-        if (strategy != SchedulingStrategy.Spread)
+        var strategy = SchedulingRequest.StrategyOf(service.Spec, state);
+        if (strategy is not (SchedulingStrategy.Spread or SchedulingStrategy.Usage))
             return new(service,
-                $"its strategy is {strategy.ToString().ToLowerInvariant()}; only spread can be rebalanced",
+                $"its strategy is {strategy.ToString().ToLowerInvariant()}; only spread and usage can be rebalanced",
                 Passes: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks follow the tasks whose network or volumes they share", Passes: false);

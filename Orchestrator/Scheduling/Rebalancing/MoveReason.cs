@@ -17,9 +17,11 @@ internal static class MoveReason
 
     /// <param name="source">the task is taken off it</param>
     /// <param name="isShared">others follow it: what that does to the load of nodes is not known</param>
+    /// <param name="byLoad">for the usage strategy, replaces the criteria that come after the branches</param>
     /// <returns>why, in words; null when it had better stay</returns>
     public static string? Of(
-        SpecialNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared)
+        SpecialNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
+        Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
         if (to.Failures > 0 || to.Unmet > from.Unmet)
@@ -33,6 +35,8 @@ internal static class MoveReason
                 return here[level] < there[level] ? null
                     : $"{here[level] + 1} of its tasks in {group.Request.Branches[level].Key} "
                         + $"{Place(group, source, level)}, {there[level]} in {Place(group, target, level)}";
+        if (byLoad is not null)
+            return byLoad();
         if (from.TasksOfService != to.TasksOfService)
             return from.TasksOfService < to.TasksOfService ? null
                 : $"{from.TasksOfService + 1} of its tasks on {Name(source)}, {to.TasksOfService} on {Name(target)}";

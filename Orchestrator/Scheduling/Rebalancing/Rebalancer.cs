@@ -1,6 +1,8 @@
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Rebalancing;
 
@@ -11,6 +13,12 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
 {
     /// <summary>Also tasks of which a move was given up a short while ago.</summary>
     public bool WithGivenUp { get; init; } = true;
+
+    /// <summary>Null for every node that is hot now.</summary>
+    public IReadOnlySet<NodeId>? NodesToRelieve { get; init; }
+
+    /// <summary>How long a task must have run before it is moved off a hot node.</summary>
+    public TimeSpan MinAge { get; init; } = NodeReading.WarmUp;
 }
 
 /// <summary>A running task that had better run elsewhere.</summary>
@@ -22,7 +30,13 @@ public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node
 public sealed record LeftAlone(Service Service, string Why, bool Passes);
 
 /// <param name="UnderWay">moves that were begun before and are not done</param>
-public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<LeftAlone> LeftAlone, int UnderWay);
+public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<LeftAlone> LeftAlone, int UnderWay)
+{
+    /// <summary>Still hot after all moves, hottest first. Empty unless a service has the usage strategy.</summary>
+    public ImmutableArray<HotNode> HotNodes { get; init; } = [];
+}
+
+public sealed record HotNode(Node Node, double LoadPercent);
 
 /// <summary>
 /// Which running tasks to move so that tasks are spread as if they were placed now. Pure. Each move makes the spread
@@ -33,6 +47,9 @@ public static class Rebalancer
     /// <summary>The service wants it without being asked.</summary>
     public static bool IsAutomatic(Service service) => ServiceOptions.AutoRebalance.Of(service.Spec);
 
+    public static bool RanksByUsage(Service service, StateSnapshot state) =>
+        SchedulingRequest.StrategyOf(service.Spec, state) == SchedulingStrategy.Usage;
+
     /// <summary>Marks the tasks: their replacements follow from that, within the limits of updates.</summary>
     /// <returns>changes that hold only for the service as it was</returns>
     public static IEnumerable<Change> Begin(IEnumerable<TaskMove> moves, DateTimeOffset now) => moves
@@ -42,7 +59,8 @@ public static class Rebalancer
                 new Eviction { Reason = $"rebalanced: {move.Why}", At = now, Gentle = true })))
             .Prepend(Change.Require(moved.First().Service)));
 
-    public static RebalancePlan Plan(StateSnapshot state, RebalanceScope scope, DateTimeOffset now)
+    public static RebalancePlan Plan(
+        StateSnapshot state, RebalanceScope scope, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         var (movable, leftAlone) = (new List<Service>(), ImmutableArray.CreateBuilder<LeftAlone>());
         foreach (var service in scope.Services)
@@ -52,18 +70,30 @@ public static class Rebalancer
                 movable.Add(service);
         var underWay = UnderWay(state);
         var most = scope.MaxMoves - underWay;
-        var run = new RebalancingRun(state, now, scope.WithGivenUp);
-        return new(most > 0 ? Moves(movable, run, most) : [], leftAlone.ToImmutable(), underWay);
+        var run = new RebalancingRun(state, now, scope.WithGivenUp, usage);
+        if (!movable.Concat(leftAlone.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
+            return new(Moves(movable, run, null, most), leftAlone.ToImmutable(), underWay);
+        run.PredictLoads();
+        var byUsage = movable.Where(service => RanksByUsage(service, state)).ToDictionary(service => service.Id);
+        var moves = Moves(movable, run, new HotNodeRelief(state, run, scope, byUsage, now), most);
+        return new(moves, leftAlone.ToImmutable(), underWay)
+        {
+            HotNodes = [.. HotNodeRelief.HotNodes(run.Nodes)
+                .Select(hot => new HotNode(hot.Node.Node, (double)hot.Score / NodeLoad.OnePercent))],
+        };
     }
 
     /// <summary>Again and again: what moves makes room, or another balance, for others.</summary>
-    private static ImmutableArray<TaskMove> Moves(List<Service> services, RebalancingRun run, int most)
+    private static ImmutableArray<TaskMove> Moves(
+        List<Service> services, RebalancingRun run, HotNodeRelief? relief, int most)
     {
         var moves = ImmutableArray.CreateBuilder<TaskMove>();
         int before;
         do
         {
             before = moves.Count;
+            while (moves.Count < most && relief?.NextMove() is { } relieving)
+                moves.Add(relieving);
             foreach (var service in services)
                 while (moves.Count < most && run.NextMove(service) is { } move)
                     moves.Add(move);

@@ -1,7 +1,9 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Scheduling.Sharing;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Rebalancing;
 
@@ -13,6 +15,7 @@ internal sealed class RebalancingRun
 
     private readonly DateTimeOffset _now;
     private readonly bool _withGivenUp;
+    private readonly UsageSnapshot? _usage;
     private readonly CandidateTable _table;
     private readonly NodePools _pools;
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
@@ -20,13 +23,46 @@ internal sealed class RebalancingRun
     private Neighbours _neighbours;
     private RunNetworks _networks;
 
-    public RebalancingRun(StateSnapshot state, DateTimeOffset now, bool withGivenUp)
+    public RebalancingRun(StateSnapshot state, DateTimeOffset now, bool withGivenUp, UsageSnapshot? usage)
     {
-        (_state, _now, _withGivenUp) = (state, now, withGivenUp);
-        _table = new CandidateTable(state);
+        (_state, _now, _withGivenUp, _usage) = (state, now, withGivenUp, usage);
+        _table = new CandidateTable(state, usage);
         _pools = new NodePools(_table);
         _neighbours = new Neighbours(state, _table);
         _networks = new RunNetworks(state, new TaskAddresses(state));
+    }
+
+    public CandidateTable Nodes => _table;
+
+    /// <summary>Computes the loads as they will be when the moves under way are done. Call it first.</summary>
+    public void PredictLoads()
+    {
+        _table.Loads.Activate(_neighbours.Placed);
+        foreach (var task in _state.Unscoped.Tasks.Values)
+        {
+            if (task is { Desired: <= TaskState.Complete, Eviction: null } || !task.Status.State.HoldsResources()
+                || task.NodeId is not { } node || _table.Find(node.Value) is not { } source)
+                continue;
+            var load = LoadOf([task]);
+            source.Load!.Stored -= load.Freed;
+            Refresh(source);
+            if (task is { Desired: <= TaskState.Complete, Eviction.Gentle: true }
+                && LikelyTarget(task, source) is { } target)
+            {
+                target.Load!.Stored += load.Added;
+                Refresh(target);
+            }
+        }
+    }
+
+    /// <summary>Moves the task off a hot node, if the scheduler's choice stays clearly cooler.</summary>
+    public TaskMove? Relieve(Service service, ServiceTask task, Candidate source)
+    {
+        _pools.Trim();
+        return Look(SchedulingRequest.Of(service, _state), task, source, relieves: true) is { } found
+            && After(task, found) is { } state
+            ? Make(service, task, found, state)
+            : null;
     }
 
     /// <returns>null when none is worth it</returns>
@@ -40,16 +76,41 @@ internal sealed class RebalancingRun
             .ToDictionary(node => node.Key, node => node.OrderByDescending(task => task.Meta.CreatedAt)
                 .ThenBy(task => task.Key, StringComparer.Ordinal).First(), StringComparer.Ordinal);
         foreach (var source in FullestFirst(tasks.Keys, StandingOf(request)).Take(MostSources))
-            if (Look(request, tasks[source.Node.Key], source) is { } found
+            if (Look(request, tasks[source.Node.Key], source, relieves: false) is { } found
                 && After(tasks[source.Node.Key], found) is { } state)
                 return Make(service, tasks[source.Node.Key], found, state);
         return null;
     }
 
-    private bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
+    public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
         && task.Status.State == TaskState.Running && !_moved.Contains(task.Key)
         && (_withGivenUp || task.StaysUntil is not { } until || until <= _now)
         && _state.Node(node)?.IsReady == true;
+
+    /// <returns>null if the replacement has a node already, or fits nowhere</returns>
+    private Candidate? LikelyTarget(ServiceTask moving, Candidate source)
+    {
+        if (_state.Service(moving.ServiceId) is not { } service || _state.TasksOf(service.Id).Values.Any(task =>
+            task.Restart?.Replaces == moving.Id && task.NodeId is not null && task.Status.State.HoldsResources()))
+            return null;
+        var group = StandingOf(SchedulingRequest.Of(service, _state), source);
+        return NodeFilters.Cluster.PassAll(group, source)
+            ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
+            : null;
+    }
+
+    /// <summary>One sample may be a lull, so the target must also have room for the service's usual usage.</summary>
+    private LoadMove LoadOf(IEnumerable<ServiceTask> tasks)
+    {
+        var (freed, added) = (default(LoadVector), default(LoadVector));
+        foreach (var task in tasks)
+        {
+            var expected = _table.Loads.ExpectedOf(task);
+            var sampled = _table.Loads.SampleOf(task) ?? expected;
+            (freed, added) = (freed + sampled, added + sampled.AtLeast(expected));
+        }
+        return new(freed, added);
+    }
 
     private Candidate[] FullestFirst(IEnumerable<string> nodes, SpecialNodes group)
     {
@@ -69,8 +130,14 @@ internal sealed class RebalancingRun
     }
 
     /// <summary>Takes one of the group's tasks off its node, and asks where it would go now.</summary>
-    private Found? Look(SchedulingRequest request, ServiceTask task, Candidate source)
+    private Found? Look(SchedulingRequest request, ServiceTask task, Candidate source, bool relieves)
     {
+        var load = default(LoadMove);
+        if (_table.Loads.IsActive)
+        {
+            load = LoadOf(SharedTasks.FollowersOf(task, _state).Append(task));
+            source.Load!.Used -= load.Freed;
+        }
         source.Usage = source.Usage.WithTask(request.Spec, task, -1);
         _table.Journal.Add(source.Index);
         var group = StandingOf(request, source);
@@ -85,10 +152,12 @@ internal sealed class RebalancingRun
             Refresh(target);
             group = StandingOf(request, source);
             why = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
-                isShared: _state.SharersOf(task.Id).Count > 0);
+                isShared: _state.SharersOf(task.Id).Count > 0,
+                byLoad: request.Demand is null ? null
+                    : () => relieves ? load.ForRelief(source, target) : load.ForAvailability(group, source, target));
         }
         Refresh(source);
-        return why is null ? null : new Found(target!, grant, why);
+        return why is null ? null : new Found(target!, grant, why, load);
     }
 
     /// <summary>The state when the task has moved, and those have followed that share it.</summary>
@@ -118,7 +187,7 @@ internal sealed class RebalancingRun
 
     private StateSnapshot Follow(StateSnapshot state, ServiceTask[] followers)
     {
-        var placed = new Scheduler().Decide(state, _now, seed: _state.Index).Placed
+        var placed = new Scheduler().Decide(state, _now, seed: _state.Index, usage: _usage).Placed
             .ToDictionary(each => each.Task.Id);
         var builder = new StateBuilder(state, followers.Length);
         foreach (var follower in followers)
@@ -139,6 +208,11 @@ internal sealed class RebalancingRun
         _neighbours = new Neighbours(_state, _table);
         _networks = new RunNetworks(_state, new TaskAddresses(_state));
         _moved.Add(task.Key);
+        if (_table.Loads.IsActive)
+        {
+            source.Load!.Stored -= found.Load.Freed;
+            found.Target.Load!.Stored += found.Load.Added;
+        }
         foreach (var candidate in changed.Prepend(source).Append(found.Target).ToArray())
             Refresh(candidate);
         return new TaskMove(service, task, source.Node, found.Target.Node, found.Why);
@@ -156,9 +230,11 @@ internal sealed class RebalancingRun
     private void Refresh(Candidate candidate)
     {
         candidate.Usage = _state.UsageOf(candidate.Node.Id);
+        if (candidate.Load is { } load)
+            load.Used = load.Stored;
         _table.Journal.Add(candidate.Index);
     }
 
     /// <param name="Grant">what of the target would be the task's own</param>
-    private sealed record Found(Candidate Target, TaskGrant? Grant, string Why);
+    private sealed record Found(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load);
 }

@@ -14,6 +14,8 @@ internal static class OptionSupport
         var state = manager.State;
         if (spec.Template.Container.Profiles is not null)
             ClusterLevel.Require(manager, Formats.Teams, "seccomp, AppArmor and SELinux settings");
+        if (ServiceOptions.Strategy.Of(spec) == SchedulingStrategy.Usage)
+            ClusterLevel.Require(manager, Formats.Usage, "services with the usage strategy");
         var stored = state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in OptionRules.Active(spec))
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Rendering;
+using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Placements;
 
@@ -37,13 +38,19 @@ internal static class DecisionText
     {
         output.WriteLine();
         output.WriteLine($"{next.Fitting} of {Count(next.Nodes, "node")} fit, best first; strategy {next.Strategy}, "
-            + "criteria in order of priority");
+            + (next.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
+        if (next.Strategy == "usage")
+            output.WriteLine(next.TaskUsage is { } used
+                ? string.Create(CultureInfo.InvariantCulture, $"A task usually uses {used.Cpus:0.##} CPUs, ")
+                    + $"{Amounts.OfBytes(used.MemoryBytes)} of memory and "
+                    + $"{Amounts.OfBytes(used.NetworkBytesPerSecond)}/s of network"
+                : "The service has no samples yet: a task counts with its reservations, or as an average task");
         NodeVerdictDto[] shown = [.. next.Best.Take(MostShown)];
         (string Header, Func<NodeVerdictDto, string> Cell)[] columns =
         [
             ("NODE", node => node.Name),
             .. Parts(next.SpreadOver ?? [])
-                .Where(part => part.IsAlways || shown.Any(node => part.Value(node.Score!) is not ("0" or "0 %")))
+                .Where(part => part.IsAlways || shown.Any(node => part.Value(node.Score!) is not ("" or "0" or "0 %")))
                 .Select(part => (part.Header, Cell(part.Value))),
         ];
         var table = new TextTable();
@@ -66,8 +73,17 @@ internal static class DecisionText
             $"TASKS IN {key}", true, (Func<NodeScoreDto, string>)(score => Text(score.TasksInBranches![level])))),
         ("TASKS OF SERVICE", false, score => Text(score.TasksOfService)),
         ("RESERVED", false, score => Percent(score.ReservedPercent)),
+        ("LOAD WITH TASK", false, OfLoad(load => Percent(load.Percent) + (load.Estimated ? " (estimated)" : ""))),
+        ("CPU", false, OfLoad(load => Percent(load.CpuPercent))),
+        ("MEMORY", false, OfLoad(load => Percent(load.MemoryPercent))),
+        ("NETWORK", false, OfLoad(load => Percent(load.NetworkPercent))),
+        ("WEIGHT", false, OfLoad(load => load.Weight == 1 ? "" : load.Weight.ToString(CultureInfo.InvariantCulture))),
+        ("REPLICAS", false, OfLoad(load => Text(load.Replicas))),
         ("TASKS", true, score => Text(score.Tasks)),
     ];
+
+    private static Func<NodeScoreDto, string> OfLoad(Func<LoadScoreDto, string> value) =>
+        score => score.Load is { } load ? value(load) : "";
 
     private static void WriteRefusals(TextWriter output, FilterRefusalsDto refusals)
     {

@@ -10,7 +10,8 @@ internal static class RebalanceCommand
     public static CliCommand Build() => new(
         "rebalance", "Move running tasks to new or recovered nodes, a few at a time. By default, all services are "
         + "considered except those with a local volume or a bind mount, because that data does not move with a "
-        + "task. Services with the binpack or random strategy are not rebalanced.", RunAsync)
+        + "task. Tasks with the usage strategy also move off hot nodes. Services with the binpack or random strategy "
+        + "are not rebalanced.", RunAsync)
     {
         Examples = ["swarmnet rebalance --dry-run", "swarmnet rebalance --max-moves 3 web api"],
         Usage = "[SERVICE...]",
@@ -51,6 +52,9 @@ internal static class RebalanceCommand
             table.WriteTo(run.Out);
         foreach (var left in answer.LeftAlone)
             run.Error.WriteLine($"{left.Service} is skipped: {left.Why}");
+        if (answer.HotNodes is { Count: > 0 } hot)
+            run.Error.WriteLine("Still hot: "
+                + string.Join(", ", hot.Select(node => $"{node.Name} ({DecisionText.Percent(node.LoadPercent)})")));
         if (answer.UnderWay > 0)
             run.Error.WriteLine($"Already moving: {Tasks(answer.UnderWay)}, counted against --max-moves.");
         run.Error.WriteLine(run.Hints.Apply(Summary(answer.Moves, run.IsOn("--dry-run"))));

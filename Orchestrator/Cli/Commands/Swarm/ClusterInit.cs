@@ -49,6 +49,7 @@ internal static class ClusterInit
             Spec = spec,
             AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false,
         };
+        await UsageWeightsFlag.RequireSupportAsync(run, ct);
         if (request.ForceNewCluster)
             await WarnOfLeaderAsync(run, ct);
         var id = await run.Api.InitSwarmAsync(request, ct);

@@ -27,8 +27,10 @@ internal static class ClusterLabels
 
     public static IEnumerable<Option> Options() =>
     [
-        Flag.Text("--strategy", "Strategy for choosing among eligible nodes: spread, binpack, random (default spread)",
-            "strategy"),
+        Flag.Text("--strategy", "Strategy for choosing among eligible nodes: spread, binpack, random, usage "
+            + "(default spread)", "strategy"),
+        Flag.Text(UsageWeightsFlag.Name, "Weights of the resources for the usage strategy "
+            + "(default cpu=1,memory=1,network=1)", "list"),
         Flag.Text("--overcommit", "Fraction by which reservations may exceed a node's CPU and memory; 0.1 is 10% "
             + "(default 0)", "decimal"),
         Flag.Text(Suspect, "Heartbeat timeout after which a node gets no new tasks (default: two heartbeats)",
@@ -45,6 +47,7 @@ internal static class ClusterLabels
     {
         var before = spec.Labels;
         spec.Labels = OptionFlags.Apply(run, ServiceOptions.Strategy, spec.Labels);
+        UsageWeightsFlag.Apply(run, spec);
         if (run.Parse("--overcommit", ParseShare) is { } share)
             spec.Labels = KeyValues.With(
                 spec.Labels, $"{LabelNames.Overcommit}={share.ToString(CultureInfo.InvariantCulture)}");

@@ -13,6 +13,7 @@ internal static class ClusterUpdate
         var swarm = await run.Api.GetSwarmAsync(ct);
         if (!ClusterSettings.Apply(run, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
+        await UsageWeightsFlag.RequireSupportAsync(run, ct);
         await run.Api.UpdateSwarmAsync(swarm, ct);
         run.Error.WriteLine(
             "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");

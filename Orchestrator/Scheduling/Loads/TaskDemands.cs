@@ -1,0 +1,81 @@
+using System.Numerics;
+using Orchestrator.Model;
+using Orchestrator.Utilization;
+
+namespace Orchestrator.Scheduling.Loads;
+
+/// <summary>What one task of a service is expected to use.</summary>
+/// <param name="Size">
+/// <paramref name="Expected"/> in powers of two. Nodes are ranked for it, so that similar services share a pool.
+/// </param>
+internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsMeasured)
+{
+    /// <summary>Identifies <see cref="Size"/>.</summary>
+    public int Class => (Bits(Size.Cpu) << 24) | (Bits(Size.Memory) << 16) | (Bits(Size.In) << 8) | Bits(Size.Out);
+
+    private static int Bits(long value) => 64 - BitOperations.LeadingZeroCount((ulong)value);
+}
+
+/// <summary>Estimates the usage of tasks that have no samples of their own yet.</summary>
+internal sealed class TaskDemands(UsageSnapshot usage)
+{
+    private const long MiB = 1 << 20;
+
+    /// <summary>A task smaller than this fraction of the smallest node does not affect which node suits it.</summary>
+    private const int Negligible = 16;
+
+    /// <summary>Idle tasks must add some load, or a burst of them would go to one node.</summary>
+    private static readonly LoadVector Minimum = new(LoadVector.Core / 100, 8 * MiB, 0, 0);
+
+    private static readonly LoadVector Default = new(LoadVector.Core / 10, 128 * MiB, 0, 0);
+
+    private LoadVector? _average;
+
+    public LoadVector? Measured(ServiceId service) =>
+        usage.Typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
+
+    /// <summary>For a service without samples: its reservation, else an average task within its limits.</summary>
+    public LoadVector Assumed(TaskTemplate template)
+    {
+        var (assumed, limits) = (Assumed(template.TotalReservations()), template.TotalLimits());
+        return assumed with
+        {
+            Cpu = limits is { NanoCpus: > 0 } ? Math.Min(assumed.Cpu, limits.NanoCpus) : assumed.Cpu,
+            Memory = limits is { MemoryBytes: > 0 } ? Math.Min(assumed.Memory, limits.MemoryBytes) : assumed.Memory,
+        };
+    }
+
+    public LoadVector Assumed(NodeResources? reserved)
+    {
+        var average = _average ??= Average();
+        return average with
+        {
+            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : average.Cpu,
+            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : average.Memory,
+        };
+    }
+
+    /// <param name="smallest">the lowest capacity of any node, for each resource</param>
+    public TaskDemand Of(SchedulingRequest request, LoadVector smallest)
+    {
+        var measured = Measured(request.Service);
+        var expected = measured ?? Assumed(request.Spec.Template);
+        var size = new LoadVector(
+            Round(expected.Cpu, smallest.Cpu), Round(expected.Memory, smallest.Memory),
+            Round(expected.In, smallest.In), Round(expected.Out, smallest.Out));
+        return new(expected, size, measured is not null);
+    }
+
+    private static long Round(long value, long capacity) =>
+        value <= capacity / Negligible ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
+
+    private LoadVector Average()
+    {
+        var (sum, count) = (default(LoadVector), usage.Typical.Count);
+        foreach (var rates in usage.Typical.Values)
+            sum += LoadVector.Of(rates);
+        return count == 0
+            ? Default
+            : new LoadVector(sum.Cpu / count, sum.Memory / count, sum.In / count, sum.Out / count).AtLeast(Default);
+    }
+}
