@@ -88,7 +88,7 @@ public sealed class BadInputTests
         "EndpointSpec: duplicate published ports provided")]
     [TestCase(""" "Labels":{"swarmnet.priority":"1001"} """, 400, "label swarmnet.priority: invalid value '1001': expected an integer from -1000 to 1000")]
     [TestCase(""" "Labels":{"swarmnet.balance":"least"} """, 400, "label swarmnet.balance: invalid value 'least': expected roundrobin or source")]
-    [TestCase(""" "Labels":{"swarmnet.strategy":"best"} """, 400, "label swarmnet.strategy: invalid value 'best': expected spread, binpack or random")]
+    [TestCase(""" "Labels":{"swarmnet.strategy":"best"} """, 400, "label swarmnet.strategy: invalid value 'best': expected spread, binpack, random or usage")]
     [TestCase(""" "Labels":{"swarmnet.preempt":"yes"} """, 400, "label swarmnet.preempt: invalid value 'yes': expected true or false")]
     [TestCase(""" "Labels":{"swarmnet.network-from":"a b"} """, 400, "label swarmnet.network-from: invalid value 'a b': expected a service name")]
     [TestCase(""" "Labels":{"swarmnet.volumes-from":"b:rx"} """, 400, "label swarmnet.volumes-from: invalid value 'b:rx': expected a comma-separated list")]

@@ -4,6 +4,7 @@ using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Tests.Builders;
 
@@ -25,6 +26,8 @@ internal sealed class ControlPlane(int seed = 1)
 
     /// <summary>Every command that was proposed, refused ones too, as the log would hold them.</summary>
     public List<byte[]> Log { get; } = [];
+
+    public UsageSnapshot Usage { get; set; } = UsageSnapshot.Empty;
 
     public Random Random => random;
 
@@ -156,7 +159,7 @@ internal sealed class ControlPlane(int seed = 1)
     {
         for (var round = 0; round < 200; round++)
         {
-            var context = new ReconcileContext(State, Now, Ids);
+            var context = new ReconcileContext(State, Now, Ids) { Usage = Usage };
             DateTimeOffset? wakeAt = null;
             var decided = false;
             foreach (var key in State.ServicesWithHistory)

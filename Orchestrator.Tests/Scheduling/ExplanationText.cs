@@ -12,7 +12,7 @@ internal static class ExplanationText
         text.Append($"  {explanation.Strategy.ToString().ToLowerInvariant()}: fits {explanation.Fitting} of {explanation.Nodes}");
         text.Append(explanation.Alike > 1 ? $", {explanation.Alike} alike\n" : "\n");
         foreach (var (node, score) in explanation.Best)
-            text.Append($"    {node.Id}: {Of(score)}\n");
+            text.Append($"    {node.Id}: {(score.Load is { } load ? Of(load) : Of(score))}\n");
         foreach (var refusals in explanation.Refusals)
         {
             text.Append($"  {refusals.Summary}; until {refusals.Wakes}\n");
@@ -21,6 +21,10 @@ internal static class ExplanationText
         }
         return text.Append(explanation.Reason.Length > 0 ? $"  {explanation.Reason}\n" : "").ToString();
     }
+
+    private static string Of(LoadScore load) => FormattableString.Invariant(
+        $"load {load.Percent:0} %, cpu {load.CpuPercent:0} %, memory {load.MemoryPercent:0} %, network {load.NetworkPercent:0} %, ")
+        + $"{load.Replicas} of the service{(load.IsEstimate ? ", estimated" : "")}";
 
     private static string Of(NodeScore score) => $"{score.Failures} failures, {score.UnmetWishes} unmet, "
         + $"branches {(score.TasksInBranches.IsEmpty ? "-" : string.Join('/', score.TasksInBranches))}, {score.TasksOfService} of the service, "

@@ -18,10 +18,13 @@ internal sealed class GeneratedCluster
     private static readonly string[] Zones = ["x", "y", "z"];
     private readonly Random _random;
     private readonly HashSet<string> _seen = [];
+    private readonly bool _withUsage;
     private int _names;
 
-    public GeneratedCluster(int seed)
+    /// <param name="withUsage">most services have the usage strategy</param>
+    public GeneratedCluster(int seed, bool withUsage = false)
     {
+        _withUsage = withUsage;
         _random = new Random(seed);
         Plane = new ControlPlane(seed);
         for (var node = _random.Next(1, 9); node > 0; node--)
@@ -274,6 +277,8 @@ internal sealed class GeneratedCluster
             "service==~self @ node.labels.zone", "service==~/service0[0-5]/", "service!=~/service0[0-5]/ @ node.labels.zone",
         ];
         var labels = StringMap.Empty.Add("swarmnet.strategy", new[] { "spread", "spread", "binpack", "random" }[_random.Next(CanDraw ? 4 : 3)]);
+        if (_withUsage && _random.Next(3) > 0)
+            labels = labels.SetItem("swarmnet.strategy", "usage");
         if (_random.Next(5) == 0)
             labels = labels.Add(ServiceOptions.NetworkFrom.Label, $"service{_random.Next(_names + 2):00}");
         if (HasPriorities)

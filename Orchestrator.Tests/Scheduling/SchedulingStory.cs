@@ -27,6 +27,7 @@ namespace Orchestrator.Tests.Scheduling;
 /// <item><c>cluster overcommit=0.5 strategy=binpack</c></item>
 /// <item><c>nodes</c>: what is set aside on each; <c>grants NAME</c>: what its tasks got of their nodes; <c>status NAME</c></item>
 /// <item><c>explain NAME</c>: what of the next task of the service, and why</item>
+/// <item><c>use</c>, <c>busy</c>, <c>sample</c>: see <see cref="StoryUsage"/></item>
 /// </list>
 /// </summary>
 internal sealed class SchedulingStory
@@ -35,6 +36,8 @@ internal sealed class SchedulingStory
     private readonly Dictionary<string, string> _told = [];
     private readonly HashSet<string> _evicted = [];
     private readonly StringBuilder _output = new();
+
+    private StoryUsage Usage => field ??= new(_plane);
 
     public static string Play(string text)
     {
@@ -67,6 +70,8 @@ internal sealed class SchedulingStory
             case ["network", var name, ..]: AddNetwork(name, settings); break;
             case ["remove", var name]: _plane.Apply(Change.Delete(_plane.State.Service(Id(name))!)); break;
             case ["addresses", var name]: TellAddresses(Id(name)); break;
+            case ["use" or "busy", var name, ..]: Usage.Set(name, settings); break;
+            case ["sample", .. var nodes]: Usage.Sample(nodes); break;
             case ["nodes"]: TellNodes(); break;
             case ["explain", var name]: Explain(Id(name)); break;
             default: throw new FormatException($"no such command: {string.Join(' ', words)}");
@@ -207,11 +212,13 @@ internal sealed class SchedulingStory
         var named = words.Where(word => !int.TryParse(word, out _)).Select(name => _plane.State.Service(Id(name))!).ToArray();
         var most = words.Select(word => int.TryParse(word, out var number) ? number : 0).FirstOrDefault(number => number > 0, 10);
         var scope = new RebalanceScope(named.Length > 0 ? named : _plane.State.Services.Values, most, WithLocalData: named.Length > 0);
-        var plan = Rebalancer.Plan(_plane.State, scope, _plane.Now);
+        var plan = Rebalancer.Plan(_plane.State, scope, _plane.Now, _plane.Usage);
         foreach (var move in plan.Moves)
             _output.Append($"  {move.Service.Spec.Name}.{move.Task.Slot} {move.From.Id} → {move.To.Id}: {move.Why}\n");
         foreach (var left in plan.LeftAlone)
             _output.Append($"  {left.Service.Spec.Name} stays: {left.Why}\n");
+        foreach (var hot in plan.HotNodes)
+            _output.Append($"  {hot.Node.Id} stays hot: {hot.LoadPercent:0} %\n");
         if (plan is { Moves.IsEmpty: true, LeftAlone.IsEmpty: true })
             _output.Append("  nothing to move\n");
         _plane.Apply([.. Rebalancer.Begin(plan.Moves, _plane.Now)]);
@@ -239,7 +246,7 @@ internal sealed class SchedulingStory
     private void Explain(ServiceId id)
     {
         var revision = _plane.State.Revision(id, _plane.State.Service(id)!.TemplateRevision)!;
-        _output.Append(ExplanationText.Of(new Explainer(_plane.State, _plane.Now).Explain(revision)));
+        _output.Append(ExplanationText.Of(new Explainer(_plane.State, _plane.Now, _plane.Usage).Explain(revision)));
     }
 
     private static ServiceId Id(string name) => new($"id-{name}");

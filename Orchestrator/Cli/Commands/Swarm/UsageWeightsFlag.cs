@@ -1,6 +1,5 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Services;
-using Orchestrator.Cli.Specs;
 using Orchestrator.Cli.Syntax;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
