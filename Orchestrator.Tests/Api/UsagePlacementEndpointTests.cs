@@ -79,7 +79,14 @@ public sealed class UsagePlacementEndpointTests
             (new NodeId("node2"), new UsageReport { Host = new(0.2, 2L << 30, 25e6, 0) }),
         ]) with { Typical = new Dictionary<ServiceId, UsageRates> { [web.Id] = new(0.5, 64 << 20, 2048, 0) } };
         Assert.That((await RunAsync(host, "explain service web")).Out, Is.EqualTo("""
-            X
+            Service web: no pending tasks; an additional task: would go to worker2
+
+            2 of 2 nodes fit, best first; strategy usage, lowest load wins
+            A task usually uses 0.5 CPUs, 64MiB of memory and 2KiB/s of network
+            NODE       LOAD WITH TASK   CPU       MEMORY    NETWORK   TASKS
+            worker2    41.3 %           10 %      50 %      20 %      0
+            manager1   103.1 %          75 %      25 %      0 %       0
+
             """));
         Assert.That((await RunAsync(host, "service create --dry-run --no-resolve-image app")).Out,
             Does.Match("NEW TASKS\nworker2 +1\n").And.Contain("has no samples yet"));

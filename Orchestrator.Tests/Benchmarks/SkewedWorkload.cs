@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Primitives;
@@ -10,7 +9,7 @@ namespace Orchestrator.Tests.Benchmarks;
 
 /// <param name="HottestPercent">the highest true share of any resource on any node, after the last arrival</param>
 /// <param name="MeanPercent">the true share of the CPUs of all nodes</param>
-/// <param name="PerSecond">placements, by the time for deciding and applying them</param>
+/// <param name="PerSecond">placements, by the CPU time for deciding and applying them</param>
 internal sealed record WorkloadResult(double HottestPercent, double MeanPercent, double PerSecond);
 
 /// <summary>
@@ -28,7 +27,6 @@ internal sealed class SkewedWorkload
     private const double Noise = 0.25;
 
     private readonly StateStore _store = new();
-    private readonly SchedulingController _scheduler = new();
     private readonly Random _random;
     private readonly Random _noise;
     private readonly List<(ServiceId Id, UsageRates Rates)> _services = [];
@@ -36,6 +34,7 @@ internal sealed class SkewedWorkload
     private readonly Queue<TaskId[]> _starting = [];
     private readonly IdSource _ids;
     private DateTimeOffset _now = SchedulerContent.Now;
+    private SchedulingController _scheduler = new();
     private ulong _index;
 
     private SkewedWorkload(int seed)
@@ -44,10 +43,13 @@ internal sealed class SkewedWorkload
         _ids = new IdSource(_random.NextBytes);
     }
 
+    private bool UsesCaches { get; init; }
+
     private StateSnapshot State => _store.Current;
 
-    public static WorkloadResult Run(SchedulingStrategy strategy, int nodes, int seconds, int seed, int tasksPerNode = 20) =>
-        new SkewedWorkload(seed).Play(strategy, nodes, seconds, nodes * tasksPerNode);
+    public static WorkloadResult Run(
+        SchedulingStrategy strategy, int nodes, int seconds, int seed, int tasksPerNode = 20, bool usesCaches = true) =>
+        new SkewedWorkload(seed) { UsesCaches = usesCaches }.Play(strategy, nodes, seconds, nodes * tasksPerNode);
 
     private WorkloadResult Play(SchedulingStrategy strategy, int count, int seconds, int tasks)
     {
@@ -81,10 +83,11 @@ internal sealed class SkewedWorkload
 
     private TimeSpan Place(UsageSnapshot usage)
     {
-        var start = Stopwatch.GetTimestamp();
+        _scheduler = UsesCaches ? _scheduler : new();
+        var start = Environment.CpuUsage.TotalTime;
         foreach (var part in _scheduler.Decide(new(State, _now, _ids) { Usage = usage }, "pending").Parts)
             _store.Apply(++_index, part);
-        var time = Stopwatch.GetElapsedTime(start);
+        var time = Environment.CpuUsage.TotalTime - start;
         Assert.That(State.HasUnplacedTasks, Is.False);
         return time;
     }

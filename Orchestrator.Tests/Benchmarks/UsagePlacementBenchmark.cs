@@ -20,6 +20,13 @@ internal sealed class UsagePlacementBenchmark
     public void Forty_nodes() => Compare("40_nodes", nodes: 40, tasksPerNode: 20, seconds: 300, seeds: 20);
 
     [Test]
+    public void Two_hundred_nodes() => Compare("200_nodes", nodes: 200, tasksPerNode: 20, seconds: 300, seeds: 10);
+
+    [Test]
+    public void Two_hundred_nodes_over_half_an_hour() =>
+        Compare("200_nodes_slow", nodes: 200, tasksPerNode: 20, seconds: 1800, seeds: 5);
+
+    [Test]
     public void Thousand_nodes() => Compare("1k_nodes", nodes: 1000, tasksPerNode: 20, seconds: 300, seeds: 3);
 
     /// <summary>Most tasks are placed before their service has a sample, so this mainly measures speed.</summary>

@@ -1,5 +1,6 @@
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
+using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Scheduling.Rebalancing;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
@@ -62,6 +63,21 @@ public sealed class HotNodeTests
         nodes[a] = isSpike ? nodes[a] with { Predicted = cool } : nodes[a] with { Report = nodes[a].Report with { Host = cool } };
         _plane.Usage = _plane.Usage with { Nodes = nodes };
         Assert.That(Plan().Moves, Is.Empty);
+    }
+
+    [TestCase(59, 22.5)]
+    [TestCase(60, 2.5)]
+    public void A_task_counts_with_its_usual_usage_until_it_has_warmed_up(int seconds, double percent)
+    {
+        var service = new ServiceId("id-s0");
+        _plane.Scale(service, 2);
+        _plane.Converge();
+        _plane.Advance(TimeSpan.FromSeconds(seconds));
+        var typical = _plane.Usage.Typical;
+        Sample(0.1);
+        var explainer = new Explainer(_plane.State, _plane.Now, _plane.Usage with { Typical = typical });
+        var verdict = (FittingNode)explainer.VerdictOf(_plane.State.Revision(service, 1)!, _plane.State.Node(new("b"))!);
+        Assert.That(verdict.Score.Load!.CpuPercent, Is.EqualTo(percent).Within(0.01));
     }
 
     [Test]

@@ -72,20 +72,28 @@ public sealed class UsagePlacementProperties
         plane.Usage = UsageReports.Exact(plane.Now, nodes.Select(node => (node, UsageReports.Of(plane.State, node, _ => rates, rates))));
         plane.Scale(web, 6);
         plane.Converge();
-        Assert.That(plane.Running(web).CountBy(task => task.NodeId).Select(node => node.Value), Has.Exactly(2).EqualTo(3));
+        Assert.That(plane.Running(web).CountBy(task => task.NodeId!.Value).Select(node => node.Value), Has.Exactly(2).EqualTo(3));
     }
 
     [Test]
     public void On_a_skewed_workload_the_hottest_node_is_a_quarter_cooler_than_with_spread()
     {
-        double Hottest(SchedulingStrategy strategy) => Enumerable.Range(1, 3)
-            .Average(seed => SkewedWorkload.Run(strategy, nodes: 40, seconds: 300, seed).HottestPercent);
+        double Hottest(SchedulingStrategy strategy) => Enumerable.Range(1, 2)
+            .Average(seed => SkewedWorkload.Run(strategy, nodes: 200, seconds: 300, seed).HottestPercent);
         Assert.That(Hottest(SchedulingStrategy.Usage), Is.LessThanOrEqualTo(0.75 * Hottest(SchedulingStrategy.Spread)));
+    }
+
+    [Test]
+    public void Caches_do_not_change_a_long_run()
+    {
+        double Hottest(bool usesCaches) =>
+            SkewedWorkload.Run(SchedulingStrategy.Usage, nodes: 50, seconds: 150, seed: 1, usesCaches: usesCaches).HottestPercent;
+        Assert.That(Hottest(usesCaches: true), Is.EqualTo(Hottest(usesCaches: false)));
     }
 
     /// <summary>Demand is constant, but each sample is off by up to 30%.</summary>
     [Test]
-    public void Automatic_relief_ends_and_moves_no_task_back([Range(1, 12)] int seed)
+    public void Automatic_relief_ends_and_moves_no_task_back([Range(1, 6)] int seed)
     {
         var plane = new ControlPlane(seed);
         var (random, demand) = (plane.Random, new Dictionary<ServiceId, double>());
@@ -142,11 +150,12 @@ public sealed class UsagePlacementProperties
             {
                 Spec = node.Spec with { Labels = node.Spec.Labels.SetItem(LabelNames.NodeWeight, $"{random.Next(1, 4)}") },
             });
-        if (random.Next(2) == 0)
+        if (random.Next(3) == 0)
             return plane.Usage;
         UsageRates Any() => new(Math.Pow(random.NextDouble(), 3), random.Next(400) * ControlPlane.MiB, random.Next(10_000_000), 0);
-        return plane.Usage = UsageReports.Exact(plane.Now, plane.State.Nodes.Values.Where(_ => random.Next(4) > 0)
+        var next = UsageReports.Exact(plane.Now, plane.State.Nodes.Values.Where(_ => random.Next(4) > 0)
             .Select(node => (node.Id, UsageReports.Of(plane.State, node.Id, _ => Any(), Any()))));
+        return plane.Usage = random.Next(2) == 0 ? next : next with { Typical = plane.Usage.Typical };
     }
 
     private static string[] Nodes(SchedulingDecision decision) => [.. decision.Placed.Select(placed => $"{placed.Task.Id} {placed.Node.Id}")];

@@ -15,20 +15,23 @@ public sealed class RebalancingController : IController
     /// <summary>Under way at once, over all services.</summary>
     private const int Budget = 5;
 
+    /// <summary>More than the budget, so that noise in the order of hot nodes interrupts no observation.</summary>
+    private const int ObservedMoves = 50;
+
     /// <summary>No node went or came for so long: one that comes back seldom comes alone.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
 
     /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
     private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
 
-    /// <summary>A node is relieved once it was hot at every check for this long.</summary>
+    /// <summary>A task leaves a node for its load only if every check for this long found such a move.</summary>
     private static readonly TimeSpan Sustained = TimeSpan.FromMinutes(2);
 
     /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
 
-    /// <summary>Not stored: a new leader starts its own observation.</summary>
-    private Dictionary<NodeId, DateTimeOffset> _hotSince = [];
+    /// <summary>Since when each node has had such a move. Not stored: a new leader observes for itself.</summary>
+    private Dictionary<NodeId, DateTimeOffset> _movableSince = [];
 
     public string Name => "rebalancing";
 
@@ -41,29 +44,39 @@ public sealed class RebalancingController : IController
     {
         var (state, now) = (context.State, context.Now);
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
-        var hotSince = _hotSince;
-        _hotSince = [];
+        var movableSince = _movableSince;
+        _movableSince = [];
         if (services.Length == 0)
             return new([], null);
         if (LastChange(state, now) is { } last && last + Settling > now)
             return new([], last + Settling);
         var scope = new RebalanceScope(services, Budget, WithLocalData: false)
         {
-            WithGivenUp = false,
-            NodesToRelieve = hotSince.Where(hot => now - hot.Value >= Sustained).Select(hot => hot.Key).ToHashSet(),
-            MinAge = MinAge,
+            WithGivenUp = false, MinAge = MinAge,
         };
-        var plan = Rebalancer.Plan(state, scope, now, context.Usage);
-        foreach (var (node, _) in plan.HotNodes)
-            _hotSince[node.Id] = hotSince.TryGetValue(node.Id, out var since) && since < now ? since : now;
+        Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
+        if (byUsage.Length > 0)
+            Observe(context, scope with { Services = byUsage, MaxMoves = ObservedMoves }, movableSince);
+        var sustained = _movableSince.Where(node => now - node.Value >= Sustained).Select(node => node.Key).ToHashSet();
+        var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
+        foreach (var move in plan.Moves)
+            _movableSince.Remove(move.From.Id);
         return new(
             [
                 .. plan.Moves.GroupBy(move => move.Service.Id)
                     .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }),
             ],
-            services.Any(service => Rebalancer.RanksByUsage(service, state)) ? now + LoadCheckPeriod
+            byUsage.Length > 0 ? now + LoadCheckPeriod
             : plan.LeftAlone.Any(left => left.Passes) ? now + Settling
             : EndOfRest(state, services, now));
+    }
+
+    private void Observe(ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
+    {
+        foreach (var move in Rebalancer.Plan(context.State, scope, context.Now, context.Usage).Moves)
+            if (move.DependsOnLoad)
+                _movableSince[move.From.Id] =
+                    before.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
     }
 
     /// <summary>When the first task may be moved again of which a move was given up.</summary>

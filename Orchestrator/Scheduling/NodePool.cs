@@ -19,13 +19,14 @@ internal sealed class NodePool
     private readonly PlacementBranch?[] _leaves;
     private readonly List<int> _parked = [];
     private int _seen;
+    private int _seenLoads;
     private int _epoch;
 
     /// <param name="group">the first of those that ask for it</param>
     public NodePool(SpecialNodes group, CandidateTable table)
     {
         (_request, _table, _seen) = (group.Request, table, table.Journal.Count);
-        _epoch = table.Loads.Epoch;
+        (_epoch, _seenLoads) = (table.Loads.Epoch, table.Loads.Changes.Count);
         _positions = new int[table.Count];
         Array.Fill(_positions, RankedNodes.Nowhere);
         _leaves = new PlacementBranch?[table.Count];
@@ -68,9 +69,10 @@ internal sealed class NodePool
     /// <summary>Takes up what has changed since the last call, by any group.</summary>
     public void CatchUp(SpecialNodes group)
     {
-        if (_request.Demand is not null
-            && (_epoch != _table.Loads.Epoch || _table.Journal.Count - _seen > _table.Count))
+        if (_request.Demand is not null && _table.Journal.Count - _seen > _table.Count)
             RevalueAll(group);
+        else if (_request.Demand is not null)
+            FollowLoads();
         for (; _seen < _table.Journal.Count; _seen++)
         {
             var node = _table.Journal[_seen];
@@ -97,7 +99,26 @@ internal sealed class NodePool
         _parked.Clear();
     }
 
-    /// <summary>After a new usage snapshot, or when that is less work than reading the journal.</summary>
+    /// <summary>A changed load moves a node within its heap, but never in or out.</summary>
+    private void FollowLoads()
+    {
+        var loads = _table.Loads;
+        if (_epoch != loads.Epoch || loads.Changes.Count - _seenLoads > _table.Count)
+            for (var node = 0; node < _table.Count; node++)
+                Rerank(node);
+        else
+            for (; _seenLoads < loads.Changes.Count; _seenLoads++)
+                Rerank(loads.Changes[_seenLoads]);
+        (_epoch, _seenLoads) = (loads.Epoch, loads.Changes.Count);
+    }
+
+    private void Rerank(int node)
+    {
+        if (_positions[node] != RankedNodes.Nowhere)
+            _leaves[node]!.Nodes.Update(node, NodeRank.Of(_request, _table[node]));
+    }
+
+    /// <summary>For a pool that was not used while the journal grew longer than the table.</summary>
     private void RevalueAll(SpecialNodes group)
     {
         for (; _seen < _table.Journal.Count; _seen++)
@@ -106,7 +127,7 @@ internal sealed class NodePool
         foreach (var candidate in _table.All)
             if (_leaves[candidate.Index] is not null)
                 Revalue(group, candidate);
-        _epoch = _table.Loads.Epoch;
+        (_epoch, _seenLoads) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
     }
 
     /// <summary>The node itself is another than it was.</summary>

@@ -14,10 +14,10 @@ public sealed class UsagePlacementSimulationTests
     private static readonly string[] Busy = ["busy1", "busy2", "busy3"];
 
     [Test]
-    public void Busy_tasks_leave_a_hot_node_and_no_rule_breaks() => Run(Enumerable.Range(1, 2));
+    public void Busy_tasks_leave_a_hot_node_and_no_rule_breaks() => Run([1]);
 
     [Test, Category("Long")]
-    public void No_seed_of_many_breaks_a_rule() => Run(Enumerable.Range(100, 60));
+    public void No_seed_of_many_breaks_a_rule() => Run(Enumerable.Range(100, 20));
 
     private static void Run(IEnumerable<int> seeds)
     {

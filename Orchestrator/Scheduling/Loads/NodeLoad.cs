@@ -17,6 +17,8 @@ internal sealed class NodeLoad
     /// <summary>How much the resources other than the busiest one add to the score.</summary>
     private const double OthersWeight = 0.1;
 
+    private readonly double _perCpu;
+    private readonly double _perByte;
     private readonly double _cpuWeight;
     private readonly double _memoryWeight;
     private readonly double _networkWeight;
@@ -31,7 +33,8 @@ internal sealed class NodeLoad
         Weight = UsageOptions.WeightOf(node);
         var scale = Weight * Math.Max(weights.Cpu, Math.Max(weights.Memory, weights.Network));
         (_cpuWeight, _memoryWeight) = (weights.Cpu / scale, weights.Memory / scale);
-        _networkWeight = weights.Network / scale;
+        _networkWeight = weights.Network / scale / LinkSpeed;
+        (_perCpu, _perByte) = (1.0 / Capacity.Cpu, 1.0 / Capacity.Memory);
     }
 
     public LoadVector Capacity { get; }
@@ -59,11 +62,11 @@ internal sealed class NodeLoad
 
     private long ScoreOf(LoadVector used)
     {
-        var cpu = Weighted((double)used.Cpu / Capacity.Cpu, _cpuWeight);
-        var memory = Weighted((double)used.Memory / Capacity.Memory, _memoryWeight);
-        var network = _networkWeight * used.Network / LinkSpeed;
+        var cpu = Weighted(used.Cpu * _perCpu, _cpuWeight);
+        var memory = Weighted(used.Memory * _perByte, _memoryWeight);
+        var network = _networkWeight * used.Network;
         var busiest = Math.Max(cpu, Math.Max(memory, network));
-        return (long)(Full * Math.Min(1e9, busiest + (OthersWeight * (cpu + memory + network - busiest))));
+        return (long)((Full * Math.Min(1e9, busiest + (OthersWeight * (cpu + memory + network - busiest)))) + 0.5);
     }
 
     /// <summary>

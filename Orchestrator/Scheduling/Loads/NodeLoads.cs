@@ -20,14 +20,21 @@ internal sealed class NodeLoads(CandidateTable table)
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containers;
-    private TaskDemands _demands = new(UsageSnapshot.Empty);
+    private TaskDemands _demands = new(UsageSnapshot.Empty.Typical);
     private (double Cpu, double Memory, long Network)? _background;
     private LoadVector _smallest;
+    private Func<ServiceTask, LoadVector>? _expect;
 
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>Rises when the loads of all nodes change, which the table's journal does not record.</summary>
+    /// <summary>
+    /// The indexes of nodes whose load changed between runs. It is separate from the table's journal, so that the pools
+    /// of other strategies need not read it.
+    /// </summary>
+    public List<int> Changes { get; } = [];
+
+    /// <summary>Rises when <see cref="Changes"/> starts again: any load may have changed.</summary>
     public int Epoch { get; private set; }
 
     public void BeginRun(StateSnapshot state, UsageSnapshot? usage) =>
@@ -44,7 +51,7 @@ internal sealed class NodeLoads(CandidateTable table)
         {
             var (task, node) = placed[at];
             table[node].Load!.Used += ExpectedOf(task);
-            table.Journal.Add(node);
+            Changes.Add(node);
         }
     }
 
@@ -63,31 +70,41 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
         var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _read), weights != _weights);
-        var affectsAll = isNewSnapshot;
-        if (isNewSnapshot)
-            (_read, _demands) = (_usage, new TaskDemands(_usage));
-        if (!ReferenceEquals(_state.Standalones, _standalones))
+        var affectsAll = FollowDemands();
+        (_read, _weights) = (_usage, weights);
+        if (hasNewWeights || Changes.Count > 4 * table.Count)
         {
-            (_standalones, affectsAll) = (_state.Standalones, true);
-            _containers = _standalones.IsEmpty
-                ? null
-                : _standalones.Values.Where(one => one.IsActive).ToLookup(one => one.NodeId);
+            Changes.Clear();
+            Epoch++;
         }
-        _weights = weights;
         var changed = FollowNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
-        if (isNewSnapshot || hasNewNodes)
+        var hasNewBackground = isNewSnapshot || hasNewNodes;
+        if (hasNewBackground)
             _background = null;
-        var isNewEpoch = isNewSnapshot || hasNewWeights;
-        Epoch += isNewEpoch ? 1 : 0;
         foreach (var node in table.All)
         {
             var load = node.Load!;
-            if (affectsAll || changed[node.Index] || (hasNewNodes && load.Reading.Sample is null))
+            if (affectsAll || changed[node.Index] || (hasNewBackground && load.Reading.Sample is null))
                 load.Stored = Predict(node);
-            if (load.Used != load.Stored && !isNewEpoch)
-                table.Journal.Add(node.Index);
+            if (load.Used != load.Stored)
+                Changes.Add(node.Index);
             load.Used = load.Stored;
         }
+    }
+
+    /// <returns>whether the usual usage of services or the standalone containers have changed</returns>
+    private bool FollowDemands()
+    {
+        var hasNewTypical = !ReferenceEquals(_usage.Typical, _read?.Typical);
+        if (hasNewTypical)
+            _demands = new TaskDemands(_usage.Typical);
+        if (ReferenceEquals(_state.Standalones, _standalones))
+            return hasNewTypical;
+        _standalones = _state.Standalones;
+        _containers = _standalones.IsEmpty
+            ? null
+            : _standalones.Values.Where(one => one.IsActive).ToLookup(one => one.NodeId);
+        return true;
     }
 
     /// <returns>for each node, whether its reading has changed</returns>
@@ -95,32 +112,32 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var changed = new bool[table.Count];
         hasNewNodes = false;
-        _smallest = new(long.MaxValue, long.MaxValue, long.MaxValue, long.MaxValue);
         using var byNode = _state.ByNode.GetEnumerator();
         var hasTasks = byNode.MoveNext();
         foreach (var node in table.All)
         {
-            while (hasTasks && string.CompareOrdinal(byNode.Current.Key, node.Node.Key) < 0)
+            var order = 1;
+            while (hasTasks && (order = string.CompareOrdinal(byNode.Current.Key, node.Node.Key)) < 0)
                 hasTasks = byNode.MoveNext();
-            var tasks = hasTasks && byNode.Current.Key == node.Node.Key
-                ? byNode.Current.Value
-                : SortedMap<ServiceTask>.Empty;
+            var tasks = order == 0 ? byNode.Current.Value : SortedMap<ServiceTask>.Empty;
+            hasTasks = order == 0 ? byNode.MoveNext() : hasTasks;
             var isNew = node.Load is null || hasNewWeights;
-            var load = node.Load = isNew ? new NodeLoad(node.Node, weights) : node.Load!;
+            var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
             var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Reading.Sample;
             changed[node.Index] = load.Reading.Follow(sample, tasks);
             hasNewNodes |= isNew;
-            _smallest = _smallest.AtMost(load.Capacity);
         }
+        if (hasNewNodes)
+            _smallest = table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b));
         return changed;
     }
 
     private LoadVector Predict(Candidate node)
     {
         var reading = node.Load!.Reading;
-        var used = reading.Sample is null ? BackgroundOf(node.Load.Capacity) : reading.Measured;
-        foreach (var (task, sampled) in reading.NewTasks)
-            used += ExpectedOf(task) - sampled;
+        var used = reading.Predict(_demands, _expect ??= ExpectedOf);
+        if (reading.Sample is null)
+            used += BackgroundOf(node.Load.Capacity);
         if (_containers is null)
             return used;
         foreach (var container in _containers[node.Node.Id])

@@ -1,6 +1,5 @@
 using System.Numerics;
 using Orchestrator.Model;
-using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Loads;
 
@@ -17,7 +16,7 @@ internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsM
 }
 
 /// <summary>Estimates the usage of tasks that have no samples of their own yet.</summary>
-internal sealed class TaskDemands(UsageSnapshot usage)
+internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typical)
 {
     private const long MiB = 1 << 20;
 
@@ -32,7 +31,7 @@ internal sealed class TaskDemands(UsageSnapshot usage)
     private LoadVector? _average;
 
     public LoadVector? Measured(ServiceId service) =>
-        usage.Typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
+        typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
 
     /// <summary>For a service without samples: its reservation, else an average task within its limits.</summary>
     public LoadVector Assumed(TaskTemplate template)
@@ -71,8 +70,8 @@ internal sealed class TaskDemands(UsageSnapshot usage)
 
     private LoadVector Average()
     {
-        var (sum, count) = (default(LoadVector), usage.Typical.Count);
-        foreach (var rates in usage.Typical.Values)
+        var (sum, count) = (default(LoadVector), typical.Count);
+        foreach (var rates in typical.Values)
             sum += LoadVector.Of(rates);
         return count == 0
             ? Default

@@ -30,7 +30,7 @@ internal sealed class HotNodeRelief(
         {
             if (_failed >= MaxFailedNodes)
                 break;
-            if (_exhausted.Contains(node) || scope.NodesToRelieve?.Contains(node.Node.Id) == false)
+            if (_exhausted.Contains(node) || scope.LoadSources?.Contains(node.Node.Id) == false)
                 continue;
             var tasks = LargestFirst(node, score);
             foreach (var task in tasks)

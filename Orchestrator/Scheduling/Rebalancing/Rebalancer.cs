@@ -14,8 +14,8 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
     /// <summary>Also tasks of which a move was given up a short while ago.</summary>
     public bool WithGivenUp { get; init; } = true;
 
-    /// <summary>Null for every node that is hot now.</summary>
-    public IReadOnlySet<NodeId>? NodesToRelieve { get; init; }
+    /// <summary>The nodes that tasks may leave for a reason that depends on loads; null for all.</summary>
+    public IReadOnlySet<NodeId>? LoadSources { get; init; }
 
     /// <summary>How long a task must have run before it is moved off a hot node.</summary>
     public TimeSpan MinAge { get; init; } = NodeReading.WarmUp;
@@ -23,7 +23,11 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
 
 /// <summary>A running task that had better run elsewhere.</summary>
 /// <param name="Why">in words</param>
-public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why);
+public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why)
+{
+    /// <summary>The reason rests on usage samples, so noise may have caused it.</summary>
+    public bool DependsOnLoad { get; init; }
+}
 
 /// <summary>A service that is not looked at.</summary>
 /// <param name="Passes">so that it is worth looking again soon</param>
@@ -70,7 +74,7 @@ public static class Rebalancer
                 movable.Add(service);
         var underWay = UnderWay(state);
         var most = scope.MaxMoves - underWay;
-        var run = new RebalancingRun(state, now, scope.WithGivenUp, usage);
+        var run = new RebalancingRun(state, now, scope, usage);
         if (!movable.Concat(leftAlone.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
             return new(Moves(movable, run, null, most), leftAlone.ToImmutable(), underWay);
         run.PredictLoads();

@@ -14,7 +14,7 @@ internal sealed class RebalancingRun
     private const int MostSources = 8;
 
     private readonly DateTimeOffset _now;
-    private readonly bool _withGivenUp;
+    private readonly RebalanceScope _scope;
     private readonly UsageSnapshot? _usage;
     private readonly CandidateTable _table;
     private readonly NodePools _pools;
@@ -23,9 +23,9 @@ internal sealed class RebalancingRun
     private Neighbours _neighbours;
     private RunNetworks _networks;
 
-    public RebalancingRun(StateSnapshot state, DateTimeOffset now, bool withGivenUp, UsageSnapshot? usage)
+    public RebalancingRun(StateSnapshot state, DateTimeOffset now, RebalanceScope scope, UsageSnapshot? usage)
     {
-        (_state, _now, _withGivenUp, _usage) = (state, now, withGivenUp, usage);
+        (_state, _now, _scope, _usage) = (state, now, scope, usage);
         _table = new CandidateTable(state, usage);
         _pools = new NodePools(_table);
         _neighbours = new Neighbours(state, _table);
@@ -84,7 +84,7 @@ internal sealed class RebalancingRun
 
     public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
         && task.Status.State == TaskState.Running && !_moved.Contains(task.Key)
-        && (_withGivenUp || task.StaysUntil is not { } until || until <= _now)
+        && (_scope.WithGivenUp || task.StaysUntil is not { } until || until <= _now)
         && _state.Node(node)?.IsReady == true;
 
     /// <returns>null if the replacement has a node already, or fits nowhere</returns>
@@ -147,17 +147,25 @@ internal sealed class RebalancingRun
             : null;
         var grant = group.LastGrant;
         string? why = null;
+        var dependsOnLoad = false;
         if (target is not null && target != source)
         {
             Refresh(target);
             group = StandingOf(request, source);
             why = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
                 isShared: _state.SharersOf(task.Id).Count > 0,
-                byLoad: request.Demand is null ? null
-                    : () => relieves ? load.ForRelief(source, target) : load.ForAvailability(group, source, target));
+                byLoad: request.Demand is null ? null : ByLoad);
         }
         Refresh(source);
-        return why is null ? null : new Found(target!, grant, why, load);
+        return why is null ? null : new Found(target!, grant, why, load, dependsOnLoad);
+
+        string? ByLoad()
+        {
+            dependsOnLoad = true;
+            return _scope.LoadSources?.Contains(source.Node.Id) == false ? null
+                : relieves ? load.ForRelief(source, target)
+                : load.ForAvailability(group, source, target);
+        }
     }
 
     /// <summary>The state when the task has moved, and those have followed that share it.</summary>
@@ -215,7 +223,10 @@ internal sealed class RebalancingRun
         }
         foreach (var candidate in changed.Prepend(source).Append(found.Target).ToArray())
             Refresh(candidate);
-        return new TaskMove(service, task, source.Node, found.Target.Node, found.Why);
+        return new TaskMove(service, task, source.Node, found.Target.Node, found.Why)
+        {
+            DependsOnLoad = found.DependsOnLoad,
+        };
     }
 
     private SpecialNodes StandingOf(SchedulingRequest request, Candidate? leaving = null)
@@ -236,5 +247,5 @@ internal sealed class RebalancingRun
     }
 
     /// <param name="Grant">what of the target would be the task's own</param>
-    private sealed record Found(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load);
+    private sealed record Found(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load, bool DependsOnLoad);
 }
