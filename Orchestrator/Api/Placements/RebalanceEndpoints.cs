@@ -26,7 +26,7 @@ internal sealed class RebalanceEndpoints(ApiContext context)
         if (most is < 1 or > MostMoves)
             throw ApiException.Bad($"MaxMoves: {most} is not a number from 1 to {MostMoves}");
         var usage = await UsagePlacement.ReadAsync(
-            manager, manager.Store.Current.Services.Values.Select(service => service.Spec), http.RequestAborted);
+            manager, manager.State.Services.Values.Select(service => service.Spec), http.RequestAborted);
         var rebalancing = new RebalanceWrites(manager, request.Services ?? [], most, usage);
         var plan = request.DryRun == true
             ? rebalancing.Plan(manager.State)

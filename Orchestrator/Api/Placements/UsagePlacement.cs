@@ -15,7 +15,7 @@ internal static class UsagePlacement
     public static Task<UsageSnapshot> ReadAsync(
         ManagerContext manager, IEnumerable<ServiceSpec> specs, CancellationToken ct)
     {
-        var state = manager.Store.Current;
+        var state = manager.State;
         return manager.Usage is { } source
             && specs.Any(spec => SchedulingRequest.StrategyOf(spec, state) == SchedulingStrategy.Usage)
             ? source.ReadAsync(ct)
