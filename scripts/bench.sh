@@ -43,7 +43,7 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
-  [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
+  [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network access images api daemon gateway metrics page raft scheduler)
 all=("${names[@]}" fleet micro)

@@ -73,7 +73,8 @@ public sealed class SchedulingController : IController
         // What was placed and could not be written has held room that others were refused for.
         if (!_lastPlaced.All(placed => context.State.Task(placed.Task.Id)?.NodeId == placed.Node.Id))
             _happened = WakeEvents.All;
-        var decision = _scheduler.Decide(context.State, context.Now, seed: context.State.Index, _happened);
+        var decision = _scheduler.Decide(
+            context.State, context.Now, seed: context.State.Index, _happened, usage: context.Usage);
         (_happened, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
         var placed = InParts(decision.Placed).Select(part => Assign(part, context.Now));
         var preempted = decision.Preempted.Select(made => Evict(made, ReasonOf(made.For, decision), context.Now));

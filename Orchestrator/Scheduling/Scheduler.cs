@@ -2,6 +2,7 @@ using Orchestrator.Allocation;
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Preemption;
 using Orchestrator.Store;
+using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling;
 
@@ -54,10 +55,11 @@ public sealed class Scheduler
     /// <param name="seed">what the strategy random draws from</param>
     /// <param name="happened">since the last decision: what waits for other events is not tried again</param>
     public SchedulingDecision Decide(
-        StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents happened = WakeEvents.All)
+        StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents happened = WakeEvents.All,
+        UsageSnapshot? usage = null)
     {
-        if (_table is null || _pools is null || !_table.TryFollow(state))
-            _pools = new NodePools(_table = new CandidateTable(state));
+        if (_table is null || _pools is null || !_table.TryFollow(state, usage))
+            _pools = new NodePools(_table = new CandidateTable(state, usage));
         _pools.Trim();
         var tasks = state.UnplacedTasks.ToArray();
         _addresses.Begin(state);

@@ -73,6 +73,7 @@ public static class Formats
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {
+        { Spec.Strategy: SchedulingStrategy.Usage } => Usage,
         { Rotation: not null } or { Successions.IsEmpty: false } or { TagKey.Length: > 0 } => Teams,
         { UnlockKey.Length: > 0 } or { Spec: { AutoLock: true } or { ForceRotate: not 0 } } => Teams,
         { LastNetwork: not 0 } or { Spec.AddressPools.IsEmpty: false } => Networks,
