@@ -46,7 +46,7 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
-  [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark"
+  [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network access images api autoscale daemon gateway metrics page raft scheduler)
 all=("${names[@]}" fleet micro)

@@ -3,6 +3,7 @@ using Orchestrator.Allocation;
 using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Placements;
 using Orchestrator.Api.Services;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -61,6 +62,7 @@ internal static class ClusterMapper
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
         return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
+            ?? UsagePlacement.Validate(read, current)
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem
             ? throw ApiException.Bad(problem)

@@ -1,6 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Placements;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Security;
@@ -30,6 +31,7 @@ internal static class ClusterWrites
             ClusterLevel.Require(manager, Formats.Usage, "evictions under memory pressure");
         if (next.Spec.PrometheusCredentials.Length > 0)
             ClusterLevel.Require(manager, Formats.Usage, "credentials for Prometheus");
+        UsagePlacement.RequireLevel(manager, next.Spec, cluster.Spec);
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);

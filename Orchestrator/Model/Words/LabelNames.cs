@@ -12,10 +12,12 @@ public static class LabelNames
     public const string Overcommit = "swarmnet.overcommit";
     public const string RescheduleAfter = "swarmnet.reschedule-after";
     public const string SuspectAfter = "swarmnet.suspect-after";
+    public const string UsageWeights = "swarmnet.usage-weights";
 
     // Of a node.
     public const string DrainDeadline = "swarmnet.drain-deadline";
     public const string MoveVolumes = "swarmnet.move-volumes";
+    public const string NodeWeight = "swarmnet.weight";
     public const string Slots = "swarmnet.slots";
 
     // In answers of the API only: among the engine's labels of a node, and the labels of a task.
@@ -72,9 +74,9 @@ public static class LabelNames
     public const string AttachOption = "swarmnet.attach";
 
     public static ImmutableArray<string> OfCluster { get; } =
-        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, MemoryLabels.Eviction];
+        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, MemoryLabels.Eviction, UsageWeights];
 
-    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, Slots];
+    public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
 
     /// <summary>Set by swarmnet itself. Tools copy them into specs, which causes no warning.</summary>
     public static ImmutableArray<string> Generated { get; } =
