@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Model;
 
-/// <summary>A namespace. <see cref="Namespaces.Default"/> always exists, and has a row only once it has a quota.
+/// <summary>A namespace. <see cref="Namespaces.Default"/> always exists, and has a row only once it has settings.
 /// </summary>
 [MessagePackObject]
 public sealed record ClusterNamespace : IStoreObject
@@ -13,6 +13,9 @@ public sealed record ClusterNamespace : IStoreObject
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public Quota Quota { get; init; } = new();
+
+    /// <summary>Null if nothing is set.</summary>
+    [Key(3)] public QueueSettings? Queue { get; init; }
 
     public string Key => Name;
 

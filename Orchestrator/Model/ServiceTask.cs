@@ -64,6 +64,9 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>The <see cref="JobRun"/> that it is a part of; 0 when its service is no job.</summary>
     [Key(15)] public ulong Run { get; init; }
 
+    /// <summary>Only on a waiting task, and only while queues are enabled.</summary>
+    [Key(16)] public Nomination? Nomination { get; init; }
+
     public string Key => Id.Value;
 
     public string? UniqueName => null;

@@ -67,8 +67,12 @@ internal static class HeldResources
             .Concat(state.TasksOf(waiting[0].ServiceId).Values
                 .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id)))
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
-            .Select(task => Change.Update(
-                task with { Desired = TaskState.Shutdown, Status = task.Status with { State = TaskState.Shutdown } }));
+            .Select(task => Change.Update(task with
+            {
+                Meta = task.Meta.Touched(plan.Now),
+                Desired = TaskState.Shutdown,
+                Status = task.Status with { State = TaskState.Shutdown },
+            }));
         var assumed = StateStore.After(state, new Transaction { Changes = [.. ended] }, out _) ?? state;
         return
         [

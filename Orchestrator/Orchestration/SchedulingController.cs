@@ -43,7 +43,7 @@ public sealed class SchedulingController : IController
 
     public TableSet Watches { get; } = new(
         Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes,
-        Table.Standalones);
+        Table.Standalones, Table.Namespaces);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -76,10 +76,11 @@ public sealed class SchedulingController : IController
         var decision = _scheduler.Decide(context.State, context.Now, seed: context.State.Index, _happened);
         (_happened, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
         var placed = InParts(decision.Placed).Select(part => Assign(part, context.Now));
-        var preempted = decision.Preempted.Select(made => Evict(made, ReasonOf(made.For, decision), context.Now));
+        var preempted = decision.Preempted.Select(made => Evict(made, RefusalOf(made.For, decision), context.Now));
         var making = decision.Preempted.Select(made => made.For.Id).ToHashSet();
         var refused = decision.Refused
-            .Where(refusal => refusal.Task.Status.Error != refusal.Reason && !making.Contains(refusal.Task.Id))
+            .Where(refusal => (refusal.Task.Status.Error != refusal.Reason
+                || refusal.Task.Nomination != refusal.Nomination) && !making.Contains(refusal.Task.Id))
             .Chunk(MostReasonsInOnePart)
             .Select(part => Explain(part, context.Now));
         return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
@@ -117,6 +118,7 @@ public sealed class SchedulingController : IController
         {
             NodeId = placed.Node.Id,
             Grant = placed.Grant,
+            Nomination = null,
             Addresses = placed.Addresses,
             Meta = placed.Task.Meta.Touched(now),
             Status = status,
@@ -128,26 +130,27 @@ public sealed class SchedulingController : IController
     }
 
     /// <summary>Nobody is pushed out for a task that waits no more, or for a node that is not what it was.</summary>
-    private static Transaction Evict(Preempted made, string reason, DateTimeOffset now) => new()
+    private static Transaction Evict(Preempted made, Refused refused, DateTimeOffset now) => new()
     {
         Changes =
         [
             Change.Require(made.Node),
-            WithReason(made.For, reason, now),
+            WithReason(refused, now),
             .. made.Victims.Select(victim => Change.Update(victim.Evicted(made.Eviction))),
         ],
     };
 
-    private static string ReasonOf(ServiceTask task, SchedulingDecision decision) =>
-        decision.Refused.First(refused => refused.Task.Id == task.Id).Reason;
+    private static Refused RefusalOf(ServiceTask task, SchedulingDecision decision) =>
+        decision.Refused.First(refused => refused.Task.Id == task.Id);
 
     private static Transaction Explain(Refused[] part, DateTimeOffset now) =>
-        new() { Changes = [.. part.Select(refused => WithReason(refused.Task, refused.Reason, now))] };
+        new() { Changes = [.. part.Select(refused => WithReason(refused, now))] };
 
     /// <summary>It waits since the moment that its status has, whatever the reason is meanwhile.</summary>
-    private static Change WithReason(ServiceTask task, string reason, DateTimeOffset now) =>
-        Change.Update(task with
-        {
-            Meta = task.Meta.Touched(now), Status = task.Status with { Error = reason },
-        });
+    private static Change WithReason(Refused refused, DateTimeOffset now) => Change.Update(refused.Task with
+    {
+        Meta = refused.Task.Meta.Touched(now),
+        Status = refused.Task.Status with { Error = refused.Reason },
+        Nomination = refused.Nomination,
+    });
 }

@@ -1,6 +1,7 @@
 using Orchestrator.Model;
 using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Preemption;
+using Orchestrator.Scheduling.Queues;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -22,6 +23,9 @@ internal static class SchedulingEvents
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
         Table.Standalones => WakeEvents.TaskEnds | WakeEvents.TaskPlaced,
         Table.Volumes => WakeEvents.Volumes,
+        Table.Namespaces => QueueSettings.AreEqual(QueueOf(key, now), QueueOf(key, before))
+            ? WakeEvents.None
+            : WakeEvents.All,
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
             ? WakeEvents.TaskEnds
             : WakeEvents.None,
@@ -69,8 +73,14 @@ internal static class SchedulingEvents
         // Others may wait until it has a node; also when it gives up waiting for one, they are looked at again.
         if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (Waits(old) && !Waits(task)))
             happened |= WakeEvents.TaskPlaced;
+        if (task is not null && old is not null && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
+            || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old)))
+            happened |= WakeEvents.Queues;
         return happened;
     }
+
+    private static QueueSettings? QueueOf(ChangedKey key, StateSnapshot state) =>
+        state.All(StoredKinds.Namespaces).GetValueOrDefault(key.Key)?.Queue;
 
     private static bool Holds(ServiceTask? task) => task is not null && TaskTable.HoldsNode(task);
 
@@ -79,7 +89,7 @@ internal static class SchedulingEvents
     private static WakeEvents OfNode(Node? node, Node? old)
     {
         if (node is null)
-            return WakeEvents.NodeNetworks | WakeEvents.Volumes; // its tasks end in changes of their own
+            return WakeEvents.NodeNetworks | WakeEvents.Volumes | WakeEvents.Queues; // its tasks end separately
         if (old is null || (node.TakesTasks && !old.TakesTasks))
             return WakeEvents.All;
         var (says, said) = (node.Description, old.Description);
@@ -88,6 +98,8 @@ internal static class SchedulingEvents
         var happened = WakeEvents.None;
         if (!Same(says.Resources, said.Resources) || !Same(says.Reserved, said.Reserved))
             happened |= WakeEvents.Capacity;
+        if (node.TakesTasks != old.TakesTasks || QueueShares.IsCounted(node) != QueueShares.IsCounted(old))
+            happened |= WakeEvents.Queues;
         if (IsCalledOtherwise(node, old))
             happened |= WakeEvents.NodeLabels;
         if (!says.Images.SequenceEqual(said.Images) || !says.Plugins.SequenceEqual(said.Plugins))

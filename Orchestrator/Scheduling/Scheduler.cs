@@ -1,6 +1,7 @@
 using Orchestrator.Allocation;
 using Orchestrator.Model;
 using Orchestrator.Scheduling.Preemption;
+using Orchestrator.Scheduling.Queues;
 using Orchestrator.Store;
 
 namespace Orchestrator.Scheduling;
@@ -17,7 +18,11 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null
 }
 
 /// <summary>A task that fits nowhere, and why.</summary>
-public sealed record Refused(ServiceTask Task, string Reason);
+public sealed record Refused(ServiceTask Task, string Reason)
+{
+    /// <summary>To be stored on the task, replacing any that it has.</summary>
+    public Nomination? Nomination { get; init; }
+}
 
 /// <summary>Tasks of a service are next to each other; those that were not tried again are left out.</summary>
 public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, ImmutableArray<Refused> Refused)
@@ -25,7 +30,7 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
     /// <summary>Each for one of the refused.</summary>
     public ImmutableArray<Preempted> Preempted { get; init; } = [];
 
-    /// <summary>When to decide again for the tasks that wait for <see cref="Scheduler.StackDelay"/>.</summary>
+    /// <summary>When to decide again for tasks that wait for a delay to pass.</summary>
     public DateTimeOffset? WakeAt { get; init; }
 }
 
@@ -68,12 +73,18 @@ public sealed class Scheduler
         var groups = GroupsOf(tasks, state);
         var former = _waiting;
         _waiting = [];
+        var queues = QueueShares.AreEnabled(state) ? new QueueRun(state, run, tasks, groups, _waiting) : null;
+        if (queues is not null)
+            happened |= WakeEvents.Queues; // claims are made anew in each decision
         if (former.Count > 0)
             groups.RemoveAll(group => GoesOnWaiting(group, tasks, former, happened));
         PackLargestFirst(groups, _table);
-        foreach (var group in groups)
-            if (run.Place(tasks, group) is var wakes and not WakeEvents.None)
-                _waiting[group.Key] = wakes;
+        if (queues is not null)
+            queues.Place(groups);
+        else
+            foreach (var group in groups)
+                if (run.Place(tasks, group) is var wakes and not WakeEvents.None)
+                    _waiting[group.Key] = wakes;
         Awaited = _waiting.Values.Aggregate(WakeEvents.None, (all, wakes) => all | wakes);
         return run.ToDecision(tasks);
     }
@@ -189,7 +200,15 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Since,
     /// <summary>The service has no other tasks, so there are no placements or failures to look up.</summary>
     public bool IsWholeService { get; init; }
 
+    /// <summary>In a slice: how many tasks of the same group come before <see cref="From"/>.</summary>
+    public int Earlier { get; init; }
+
     public (ServiceId Service, ulong Revision) Key => (Request.Service, Request.Revision);
+
+    public TaskGroup Slice(int from, int to) => this with
+    {
+        From = from, To = to, Earlier = Earlier + from - From, IsWholeService = IsWholeService && from == From,
+    };
 
     public int CompareTo(TaskGroup other)
     {

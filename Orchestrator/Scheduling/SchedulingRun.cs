@@ -14,6 +14,7 @@ internal sealed class SchedulingRun(
     private readonly CandidateTable _table = pools.Table;
     private readonly Neighbours _neighbours = new(state, pools.Table);
     private readonly Preemptions _preemptions = new(state, pools.Table, now);
+    private readonly Dictionary<TaskId, Nomination> _nominations = [];
     private readonly Dictionary<int, string> _refused = [];
     private readonly Dictionary<int, TaskGrant> _grants = [];
     private readonly Dictionary<int, ImmutableArray<NetworkAddress>> _addresses = [];
@@ -25,6 +26,33 @@ internal sealed class SchedulingRun(
     public TimeSpan StackDelay { get; init; }
 
     public VolumeLocator Volumes => field ??= new(state, now);
+
+    public DateTimeOffset Now => now;
+
+    public CandidateTable Table => _table;
+
+    public Preemptions Preemptions => _preemptions;
+
+    /// <summary>Once set, it collects the tasks that fit nowhere, and the caller decides about preemption.</summary>
+    public List<BlockedTasks>? Blocked { get; set; }
+
+    public bool IsPlaced(int at) => _nodes[at] is not null;
+
+    public string? ReasonOf(int at) => _refused.GetValueOrDefault(at);
+
+    public void Refuse(int at, string reason) => _refused[at] = reason;
+
+    public void Nominate(TaskId task, Nomination nomination) => _nominations[task] = nomination;
+
+    public void WakeAt(DateTimeOffset moment) => _wakeAt = _wakeAt < moment ? _wakeAt : moment;
+
+    /// <summary>Asks for another decision at the moment if it has not come yet.</summary>
+    public bool IsDue(DateTimeOffset moment)
+    {
+        if (moment > now)
+            WakeAt(moment);
+        return moment <= now;
+    }
 
     /// <summary>Places tasks of one service and revision; when one does not fit, none of those after it does.</summary>
     /// <param name="tasks">all that wait, the same at every call</param>
@@ -38,12 +66,12 @@ internal sealed class SchedulingRun(
             : StandingOf(these.Request);
         if (tasks[these.From].OnlyNode is not null)
             return PlaceEachOnItsNode(tasks, these, group, needed);
-        for (var at = these.From; at < these.To; at++)
+        for (var at = these.From - these.Earlier; at < these.To; at++)
             if (MovedFrom(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
         if (Volumes.AppliesTo(these.Request.Service, these.Request.Spec))
             return PlaceWithData(tasks, these, group, needed);
-        var place = PlacementOf(group);
+        var place = PlacementOf(group, these);
         for (var next = these.From; next < these.To; next++)
         {
             if (IsPossible(group) && place() is { } node)
@@ -52,8 +80,7 @@ internal sealed class SchedulingRun(
                 continue;
             }
             var reason = RefusalReason.Of(group, _table);
-            foreach (var text in TextsFor(tasks[next..these.To], these.Priority, group, reason.Text))
-                _refused.Add(next++, text);
+            Block(tasks, [.. Enumerable.Range(next, these.To - next)], these.Priority, group, reason.Text);
             return reason.Wakes;
         }
         return WakeEvents.None;
@@ -69,7 +96,7 @@ internal sealed class SchedulingRun(
         var free = Enumerable.Range(these.From, these.To - these.From).Where(at => !DecideByData(at)).ToList();
         if (free.Count == 0)
             return wakes;
-        var place = PlacementOf(group);
+        var place = PlacementOf(group, these);
         var (bound, refused) = (new List<int>(), new List<int>());
         foreach (var at in free)
             if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
@@ -82,9 +109,7 @@ internal sealed class SchedulingRun(
         {
             var reason = RefusalReason.Of(group, _table);
             wakes |= reason.Wakes | WakeEvents.Volumes;
-            foreach (var (at, text) in refused.Zip(
-                TextsFor([.. refused.Select(at => tasks[at])], these.Priority, group, reason.Text)))
-                _refused.Add(at, text);
+            Block(tasks, [.. refused], these.Priority, group, reason.Text);
         }
         bound.ForEach(at => DecideByData(at));
         return wakes;
@@ -104,9 +129,10 @@ internal sealed class SchedulingRun(
             {
                 var reason = data.Refusal(group, _table);
                 wakes |= reason.Wakes;
-                _refused.Add(at, nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only
-                    ? TextsFor([tasks[at]], these.Priority, group, reason.Text, only).First()
-                    : reason.Text);
+                if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
+                    Block(tasks, [at], these.Priority, group, reason.Text, only);
+                else
+                    _refused.Add(at, reason.Text);
             }
             else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
             {
@@ -140,7 +166,7 @@ internal sealed class SchedulingRun(
         // The creation time comes from another manager's clock, which may be far ahead.
         if (VolumeSharing.LastAdditionToStack(state, spec) is not { } added || (now - added).Duration() >= StackDelay)
             return false;
-        _wakeAt = _wakeAt < added + StackDelay ? _wakeAt : added + StackDelay;
+        WakeAt(added + StackDelay);
         return true;
     }
 
@@ -168,9 +194,10 @@ internal sealed class SchedulingRun(
             var reason = RefusalReason.OnItsNode(group, node);
             wakes |= reason.Wakes;
             // Nobody is pushed out for a task whose node is gone.
-            _refused.Add(next, node is null
-                ? reason.Text
-                : TextsFor([tasks[next]], these.Priority, group, reason.Text, node).First());
+            if (node is null)
+                _refused.Add(next, reason.Text);
+            else
+                Block(tasks, [next], these.Priority, group, reason.Text, node);
         }
         return wakes;
     }
@@ -195,14 +222,27 @@ internal sealed class SchedulingRun(
     private bool IsPossible(SpecialNodes group) =>
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
-    /// <summary>Why each of them waits; those that may push others out do so.</summary>
-    /// <param name="only">where they have to go; null for anywhere</param>
-    private IEnumerable<string> TextsFor(
-        ServiceTask[] refused, Priority priority, SpecialNodes group, string reason, Candidate? only = null) =>
-        priority.MayEvict && IsPossible(group)
-            ? _preemptions.MakeRoom(
-                new Preemptor(group, priority, _neighbours.NeededBy(group.Request)) { Only = only }, refused, reason)
-            : Enumerable.Repeat(reason, refused.Length);
+    /// <summary>Refuses tasks that fit nowhere, and preempts others for them if they may.</summary>
+    /// <param name="only">the node that they must go to; null for any</param>
+    private void Block(
+        ServiceTask[] tasks, int[] indexes, Priority priority, SpecialNodes group, string reason,
+        Candidate? only = null)
+    {
+        foreach (var at in indexes)
+            _refused.Add(at, reason);
+        if ((Blocked is null && !priority.MayEvict) || !IsPossible(group))
+            return;
+        var who = new Preemptor(group, priority, _neighbours.NeededBy(group.Request))
+        {
+            Only = only, HasQueue = Blocked is not null,
+        };
+        var blocked = Array.ConvertAll(indexes, at => tasks[at]);
+        if (Blocked is not null)
+            Blocked.Add(new BlockedTasks(who, blocked, indexes, reason));
+        else
+            foreach (var (at, text) in indexes.Zip(_preemptions.MakeRoom(who, blocked, reason)))
+                _refused[at] = text;
+    }
 
     public SchedulingDecision ToDecision(ServiceTask[] tasks)
     {
@@ -217,7 +257,10 @@ internal sealed class SchedulingRun(
                     Volumes = _volumes.GetValueOrDefault(at, []),
                 });
             else if (_refused.TryGetValue(at, out var reason))
-                refused.Add(new Refused(tasks[at], reason));
+                refused.Add(new Refused(tasks[at], reason)
+                {
+                    Nomination = _nominations.GetValueOrDefault(tasks[at].Id),
+                });
         return new(placed.DrainToImmutable(), refused.ToImmutable())
         {
             Preempted = [.. _preemptions.Made], WakeAt = _wakeAt,
@@ -239,10 +282,14 @@ internal sealed class SchedulingRun(
             ? moved.NodeId
             : null;
 
-    private Func<Candidate?> PlacementOf(SpecialNodes group)
+    private Func<Candidate?> PlacementOf(SpecialNodes group, TaskGroup these)
     {
         if (group.Request.Strategy == SchedulingStrategy.Random)
-            return new RandomPlacement(group, _table, seed).PlaceNext;
+            return new RandomPlacement(group, _table, seed + ((ulong)these.Earlier << 32)).PlaceNext;
         return new RankedPlacement(group, pools.For(group), _table).PlaceNext;
     }
 }
+
+/// <summary>Equal tasks that fit nowhere now.</summary>
+/// <param name="Indexes">their positions among all waiting tasks</param>
+internal sealed record BlockedTasks(Preemptor Who, ServiceTask[] Tasks, int[] Indexes, string Reason);

@@ -30,5 +30,8 @@ public enum WakeEvents
     /// <summary>A volume changed, or a node or setting that decides whether a task waits for its volume.</summary>
     Volumes = 128,
 
-    All = NodeReady | TaskEnds | Capacity | NodeLabels | TaskPlaced | NodeContent | NodeNetworks | Volumes,
+    /// <summary>Any other change to a queue's share, or to the capacity that is set aside for its tasks.</summary>
+    Queues = 256,
+
+    All = NodeReady | TaskEnds | Capacity | NodeLabels | TaskPlaced | NodeContent | NodeNetworks | Volumes | Queues,
 }

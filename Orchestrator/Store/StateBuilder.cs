@@ -119,6 +119,7 @@ internal sealed class StateBuilder
         Unplaced = _tasks.Unplaced,
         Sharers = _tasks.Sharers,
         Usage = _tasks.Usage,
+        Reservations = _tasks.Reservations,
     };
 
     private ImmutableArray<object> BuildTables()

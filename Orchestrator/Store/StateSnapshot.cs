@@ -104,6 +104,9 @@ public sealed class StateSnapshot
 
     internal SortedMap<NodeUsage> Usage { get; init; } = SortedMap<NodeUsage>.Empty;
 
+    /// <summary>By <c>NAMESPACE/RESOURCE</c>, with the stored name of the namespace. It has no zero amounts.</summary>
+    internal SortedMap<ReservedAmount> Reservations { get; init; } = SortedMap<ReservedAmount>.Empty;
+
     /// <summary>The cluster row; null before <c>init</c>.</summary>
     public Cluster? Cluster => Clusters.IsEmpty ? null : Clusters.First().Value;
 

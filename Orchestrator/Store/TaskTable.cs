@@ -12,6 +12,7 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     private readonly GroupedMapBuilder<ServiceTask> _byNode = new(state.ByNode);
     private readonly GroupedMapBuilder<ServiceTask> _sharers = new(state.Sharers);
     private readonly Dictionary<string, NodeUsage> _usage = new(StringComparer.Ordinal);
+    private readonly ReservationTable _reservations = new(state.Reservations);
 
     public SortedMap<ServiceTask> All => _all.ToImmutable();
 
@@ -35,6 +36,8 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
         }
     }
 
+    public SortedMap<ReservedAmount> Reservations => _reservations.ToImmutable();
+
     public ServiceTask? Find(string key) => _all.GetValueOrDefault(key);
 
     /// <param name="old">what is stored; null when the task is new</param>
@@ -49,6 +52,7 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
             AddUsage(old, content, -1);
             AddUsage(task, content, +1);
         }
+        _reservations.Replace(old, task, content.Revisions);
         _all[task.Key] = task;
         content.Tasks[task.Key] = task;
         if (task.NodeId is { } node)
@@ -66,6 +70,7 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     {
         var content = contents[task.ServiceId];
         AddUsage(task, content, -1);
+        _reservations.Replace(task, null, content.Revisions);
         content.Tasks.Remove(task.Key);
         if (HasFailed(task))
             content.Failed.Remove(task.Key);

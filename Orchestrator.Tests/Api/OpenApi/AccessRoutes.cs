@@ -66,14 +66,22 @@ internal static class AccessRoutes
         {
             Request = RouteBody.Of(Json.NamespaceDto), Successes = [201], Errors = [400, 409],
         },
-        new("POST /swarmnet/v1/namespaces/{name}/update", "updateNamespace", "Change the quota of a namespace")
+        new("POST /swarmnet/v1/namespaces/{name}/update", "updateNamespace", "Change the quota or the queue settings of a namespace")
         {
-            Description = "An absent field of `Quota` is unchanged, and -1 removes the limit.",
-            Parameters = [Space], Request = RouteBody.Of(Json.NamespaceDto), Errors = [400, 404],
+            Description = "An absent field of `Quota` or `Queue` is unchanged, and -1 removes a limit, a weight or a guarantee.",
+            Parameters = [Space], Request = RouteBody.Of(Json.NamespaceDto), Errors = [400, 404, 409],
         },
         new("DELETE /swarmnet/v1/namespaces/{name}", "removeNamespace", "Remove an empty namespace")
         {
             Parameters = [Space], Successes = [204], Errors = [400, 404, 409],
+        },
+        new("GET /swarmnet/v1/queues", "listQueues", "List the shares and waiting tasks of the caller's namespaces")
+        {
+            Response = RouteBody.Of(QueueJson.Wire.IReadOnlyListQueueDto),
+        },
+        new("GET /swarmnet/v1/queues/{name}", "inspectQueue", "Inspect the queue of a namespace")
+        {
+            Parameters = [Space], Response = RouteBody.Of(QueueJson.Wire.QueueDto), Errors = [404],
         },
         new("GET /swarmnet/v1/access", "inspectAccessSettings", "Inspect the access settings") { Response = RouteBody.Of(Json.AccessSettingsDto) },
         new("POST /swarmnet/v1/access/update", "updateAccessSettings", "Set the API's addresses or the allowed registries")

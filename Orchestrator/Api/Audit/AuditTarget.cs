@@ -52,10 +52,10 @@ internal sealed class AuditTarget(Action<AuditTarget> record)
         IRoleHolder holder => holder.RoleBindings.Select(binding => binding.ToString()),
         CustomRole role => role.Permissions.Select(permission => permission.Replace(' ', ':')),
         AccessSettings settings => settings.Addresses.Concat(settings.AllowedRegistries),
-        ClusterNamespace { Quota: var quota } => new[]
+        ClusterNamespace { Quota: var quota, Queue: var queue } => new[]
         {
             $"nanocpus={quota.NanoCpus}", $"memory={quota.MemoryBytes}", $"tasks={quota.Tasks}", $"ports={quota.Ports}",
-        }.Where(limit => !limit.EndsWith('=')),
+        }.Where(limit => !limit.EndsWith('=')).Concat(queue?.Describe() ?? []),
         _ => [],
     };
 

@@ -170,6 +170,9 @@ public sealed record NamespaceDto
     /// <summary>In a request, an absent field is unchanged and -1 removes the limit.</summary>
     public QuotaDto Quota { get; set; } = new();
 
+    /// <summary>In a response, absent if the namespace has no queue settings.</summary>
+    public QueueSettingsDto? Queue { get; set; }
+
     /// <summary>Only in responses.</summary>
     public QuotaDto? Used { get; set; }
 }

@@ -11,7 +11,7 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Api.Quotas;
 
-/// <summary>Namespaces and their quotas.</summary>
+/// <summary>Namespaces, with their quotas and queue settings.</summary>
 internal sealed class NamespaceEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/namespaces";
@@ -23,6 +23,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         routes.MapPost(Path, CreateAsync).Requires(Verb.Create, "namespace");
         routes.MapPost($"{Path}/{{name}}/update", UpdateAsync).Requires(Verb.Update, "namespace");
         routes.MapDelete($"{Path}/{{name}}", RemoveAsync).Requires(Verb.Delete, "namespace");
+        new QueueEndpoints(context).Map(routes);
     }
 
     /// <summary>Only those in which the caller has a role. The request's own namespace need not exist.</summary>
@@ -34,7 +35,8 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         [
             .. rows.Keys.Prepend(Namespaces.Default).Distinct()
                 .Where(caller.HasRoleIn)
-                .Select(name => Write(name, rows.GetValueOrDefault(name)?.Quota ?? new(), QuotaUsage.Of(state, name))),
+                .Select(name => rows.GetValueOrDefault(name) ?? new() { Name = name })
+                .Select(row => Write(row, QuotaUsage.Of(state, row.Name))),
         ];
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
     }
@@ -45,13 +47,13 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
-        var row = Changed(manager, New(manager, request.Name), request.Quota);
+        var row = Changed(manager, New(manager, request.Name), request);
         await manager.UntilAcceptedAsync(
             state => row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name)
                 ? throw ApiException.Conflict($"namespace {row.Name} already exists")
                 : state.All(StoredKinds.Namespaces).Count >= MaxNamespaces
                     ? throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached")
-                    : [Change.Create(row)],
+                    : Checked(state, Change.Create(row), request),
             http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status201Created);
     }
@@ -64,8 +66,8 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             throw ApiException.Bad("Name: a namespace cannot be renamed");
         await manager.UntilAcceptedAsync(
             state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
-                ? [Change.Create(Changed(manager, New(manager, name), request.Quota))]
-                : [Change.Update(Changed(manager, Find(state, name), request.Quota))],
+                ? Checked(state, Change.Create(Changed(manager, New(manager, name), request)), request)
+                : Checked(state, Change.Update(Changed(manager, Find(state, name), request)), request),
             http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
@@ -108,17 +110,38 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         state.All(StoredKinds.Namespaces).GetValueOrDefault(name)
         ?? throw ApiException.Missing($"namespace {name} not found");
 
-    private static ClusterNamespace Changed(ManagerContext manager, ClusterNamespace row, QuotaDto? quota) => row with
+    private static ClusterNamespace Changed(ManagerContext manager, ClusterNamespace row, NamespaceDto request)
     {
-        Meta = row.Meta.Touched(manager.Time.GetUtcNow()),
-        Quota = new Quota
+        var quota = request.Quota;
+        var queue = request.Queue is null ? row.Queue : QueueMapper.Apply(row.Queue, request.Queue);
+        if (queue is not null)
+            ClusterLevel.Require(manager, Formats.Usage, "queues");
+        return row with
         {
-            NanoCpus = Limit("NanoCPUs", quota?.NanoCpus, row.Quota.NanoCpus),
-            MemoryBytes = Limit("MemoryBytes", quota?.MemoryBytes, row.Quota.MemoryBytes),
-            Tasks = Limit("Tasks", quota?.Tasks, row.Quota.Tasks),
-            Ports = Limit("Ports", quota?.Ports, row.Quota.Ports),
-        },
-    };
+            Meta = row.Meta.Touched(manager.Time.GetUtcNow()),
+            Quota = new Quota
+            {
+                NanoCpus = Limit("NanoCPUs", quota?.NanoCpus, row.Quota.NanoCpus),
+                MemoryBytes = Limit("MemoryBytes", quota?.MemoryBytes, row.Quota.MemoryBytes),
+                Tasks = Limit("Tasks", quota?.Tasks, row.Quota.Tasks),
+                Ports = Limit("Ports", quota?.Ports, row.Quota.Ports),
+            },
+            Queue = queue,
+        };
+    }
+
+    /// <summary>Guarantees are checked against the other rows, so the change holds only while those do.</summary>
+    private static Change[] Checked(StateSnapshot state, Change change, NamespaceDto request)
+    {
+        if (request.Queue?.Guarantees is not { Count: > 0 })
+            return [change];
+        QueueMapper.RequireCapacity(state, (ClusterNamespace)change.Value!);
+        return
+        [
+            change,
+            .. state.All(StoredKinds.Namespaces).Values.Where(row => row.Name != change.Key).Select(Change.Require),
+        ];
+    }
 
     private static long? Limit(string field, long? requested, long? stored) => requested switch
     {
@@ -128,13 +151,15 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         _ => throw ApiException.Bad($"Quota.{field} must not be negative, except -1 for no limit"),
     };
 
-    private static NamespaceDto Write(string name, Quota quota, QuotaUsage used) => new()
+    private static NamespaceDto Write(ClusterNamespace row, QuotaUsage used) => new()
     {
-        Name = name,
+        Name = row.Name,
         Quota = new()
         {
-            NanoCpus = quota.NanoCpus, MemoryBytes = quota.MemoryBytes, Tasks = quota.Tasks, Ports = quota.Ports,
+            NanoCpus = row.Quota.NanoCpus, MemoryBytes = row.Quota.MemoryBytes, Tasks = row.Quota.Tasks,
+            Ports = row.Quota.Ports,
         },
+        Queue = row.Queue is null ? null : QueueMapper.Write(row.Queue),
         Used = new()
         {
             NanoCpus = long.CreateSaturating(used.NanoCpus), MemoryBytes = long.CreateSaturating(used.MemoryBytes),

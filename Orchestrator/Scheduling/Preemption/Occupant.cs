@@ -23,7 +23,7 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
     }
 
     /// <summary>Told to go already: its room comes back without asking.</summary>
-    public bool IsLeaving => Holder.Desired > TaskState.Complete || Holder.Eviction is { Gentle: false };
+    public bool IsLeaving => ReservationTable.IsLeaving(Holder);
 
     /// <summary>It is leaving, and not for so long that it may hang.</summary>
     public bool LeavesSoon(StateSnapshot state, DateTimeOffset now) => IsLeaving

@@ -26,6 +26,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     public IReadOnlyList<Preempted> Made => _made;
 
+    public NodeOccupants Occupants => _occupants;
+
     /// <summary>
     /// Finds room for tasks of a group that fit nowhere now, and keeps it from groups that come after.
     /// </summary>
@@ -46,7 +48,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
                 yield return refused;
                 continue;
             }
-            Take(who, best, task);
+            Take(who, best, task,
+                $"preempted by {who.Group.Request.Spec.Name}.{task.Slot} (priority {who.Priority.Level})");
+            _claims++;
             plans.RemoveAll(plan => plan == best || !who.Group.MeetsAffinities(plan.Candidate)
                 || !who.Group.MeetsDependencies(plan.Candidate));
             if (PlanFor(who, best.Candidate) is { } next)
@@ -80,25 +84,42 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private bool LeaveFor(Candidate candidate, ServiceTask task) =>
         _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.For == task.Id);
 
+    /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
+    public RoomPlan? WithoutVictims(SpecialNodes group, Candidate candidate) =>
+        UsageWithout(candidate, static _ => true) is var soon && FitsWith(soon, group, candidate)
+            ? new RoomPlan(candidate, [], soon)
+            : null;
+
+    /// <summary>
+    /// With queues, a preemption entitles its task to the capacity. The plan must therefore not count on capacity that
+    /// another queue frees for its own restarts and updates.
+    /// </summary>
+    public NodeUsage UsageBeforeVictims(Preemptor who, Candidate candidate) => UsageWithout(candidate, leaving =>
+        !who.HasQueue || leaving.Spec.Namespace == who.Group.Request.Spec.Namespace
+        || leaving.Holder.Eviction?.For is not null);
+
+    private NodeUsage UsageWithout(Candidate candidate, Func<Occupant, bool> counts) => _occupants.Of(candidate.Node)
+        .Where(occupant => occupant.LeavesSoon(state, now) && counts(occupant))
+        .Aggregate(candidate.Usage, (left, occupant) => occupant.LeftBy(left));
+
     private RoomPlan? PlanFor(Preemptor who, Candidate candidate)
     {
+        if (WithoutVictims(who.Group, candidate) is { } free)
+            return free;
         var occupants = _occupants.Of(candidate.Node);
-        var soon = occupants.Where(occupant => occupant.LeavesSoon(state, now))
-            .Aggregate(candidate.Usage, (left, occupant) => occupant.LeftBy(left));
         bool Fits(NodeUsage usage) => FitsWith(usage, who.Group, candidate);
-        if (Fits(soon))
-            return new RoomPlan(candidate, [], soon);
         Occupant[] lower = [.. occupants.Where(occupant => !occupant.IsLeaving && occupant.Level < who.Priority.Level
             && occupant.Spec.Namespace == who.Group.Request.Spec.Namespace
             && !who.Needed.Contains(occupant.Holder.ServiceId)
             && !_kept.Contains((candidate, occupant.Holder.ServiceId)))];
-        return lower.Length > 0 && VictimSearch.Find(lower, soon, Fits) is { } victims
+        return lower.Length > 0 && UsageBeforeVictims(who, candidate) is var soon
+            && VictimSearch.Find(lower, soon, Fits) is { } victims
             ? new RoomPlan(candidate, victims, victims.Aggregate(soon, (left, victim) => victim.LeftBy(left)))
             : null;
     }
 
     /// <summary>The filters look at the candidate: it is shown to them as it would be.</summary>
-    private static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
+    public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
     {
         var actual = candidate.Usage;
         candidate.Usage = usage;
@@ -107,17 +128,14 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return fits;
     }
 
-    private void Take(Preemptor who, RoomPlan plan, ServiceTask task)
+    /// <summary>Marks the plan's victims, and keeps the capacity for the task during this decision.</summary>
+    /// <param name="reason">for the victims</param>
+    public void Take(Preemptor who, RoomPlan plan, ServiceTask task, string reason)
     {
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            var eviction = new Eviction
-            {
-                Reason = $"preempted by {who.Group.Request.Spec.Name}.{task.Slot} (priority {who.Priority.Level})",
-                At = now,
-                For = task.Id,
-            };
+            var eviction = new Eviction { Reason = reason, At = now, For = task.Id };
             _made.Add(new Preempted(task, node, [.. plan.Victims.Select(victim => victim.Holder)])
             {
                 Eviction = eviction,
@@ -127,7 +145,6 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         // Until it is there nobody of lower priority gets that room.
         who.Group.Claim(plan.Candidate, plan.Left);
         Keep(plan.Candidate, who.Needed);
-        _claims++;
         table.Journal.Add(plan.Candidate.Index);
     }
 

@@ -8,4 +8,7 @@ internal sealed record Preemptor(SpecialNodes Group, Priority Priority, IReadOnl
 {
     /// <summary>The one node that they may go to; null for any.</summary>
     public Candidate? Only { get; init; }
+
+    /// <summary>Queues are enabled.</summary>
+    public bool HasQueue { get; init; }
 }

@@ -1,3 +1,5 @@
+using Orchestrator.Cli.Commands.Queues;
+
 namespace Orchestrator.Cli.Commands.Access;
 
 /// <summary>The catalog's entries for users, roles, namespaces and the audit log.</summary>
@@ -35,8 +37,16 @@ internal static class AccessEntries
             [
                 new("create", "Create a namespace") { Build = NamespaceCommands.BuildCreate },
                 new("ls", "List the namespaces") { Aliases = ["list"], Build = NamespaceCommands.BuildList },
-                new("update", "Change the quota of a namespace") { Build = NamespaceCommands.BuildUpdate },
+                new("update", "Change the quota or queue of a namespace") { Build = NamespaceCommands.BuildUpdate },
                 new("rm", "Remove empty namespaces") { Aliases = ["remove"], Build = NamespaceCommands.BuildRemove },
+            ],
+        },
+        new("queue", "Show how namespaces share the cluster", CommandTopic.Access)
+        {
+            Children =
+            [
+                new("ls", "List the queues") { Aliases = ["list"], Build = QueueCommands.BuildList },
+                new("inspect", "Show the details of queues") { Build = QueueCommands.BuildInspect },
             ],
         },
         new("access", "Manage the API's addresses and CA, and the allowed registries", CommandTopic.Access)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands.Queues;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Primitives;
 
@@ -10,39 +11,45 @@ internal static class NamespaceCommands
 {
     private const string Unlimited = "none";
 
-    private static IEnumerable<Option> QuotaFlags =>
+    private static IEnumerable<Option> SettingFlags =>
     [
         Flag.Text("--quota-cpu", $"Maximum sum of the tasks' CPU limits, or {Unlimited}", "decimal"),
         Flag.Text("--quota-memory", $"Maximum sum of the tasks' memory limits, or {Unlimited}", "bytes"),
         Flag.Text("--quota-tasks", $"Maximum number of tasks, or {Unlimited}", "number"),
         Flag.Text("--quota-ports", $"Maximum number of published ports, or {Unlimited}", "number"),
+        .. QueueFlags.All,
     ];
 
     public static CliCommand BuildCreate() => new("namespace create", "Create a namespace.", async (run, ct) =>
     {
-        await run.Api.CreateNamespaceAsync(RequestOf(run), ct);
+        await run.Api.CreateNamespaceAsync(await RequestOfAsync(run, ct), ct);
         run.Out.WriteLine(run.Arguments[0]);
         return ExitCode.Ok;
     })
     {
         Examples = ["swarmnet namespace create shop", "swarmnet namespace create --quota-memory 16g staging"],
-        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = QuotaFlags,
+        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = SettingFlags,
     };
 
     public static CliCommand BuildUpdate() => new(
-        "namespace update", "Change the quota of a namespace. Running services are not stopped.", async (run, ct) =>
+        "namespace update", "Change the quota or the queue settings of a namespace. A lower quota stops no task.",
+        async (run, ct) =>
         {
-            var request = RequestOf(run);
-            if (request.Quota == new QuotaDto())
+            var request = await RequestOfAsync(run, ct);
+            if (request.Quota == new QuotaDto() && request.Queue is null)
                 throw CliException.Usage("nothing to change", null, "See: swarmnet namespace update --help");
             await run.Api.UpdateNamespaceAsync(request, ct);
             run.Out.WriteLine(run.Arguments[0]);
             return ExitCode.Ok;
         })
     {
-        Examples = ["swarmnet namespace update --quota-tasks 50 --quota-cpu none shop"],
+        Examples =
+        [
+            "swarmnet namespace update --quota-tasks 50 --quota-cpu none shop",
+            "swarmnet namespace update --guarantee-cpu 25% --weight 2 --reclaim guarantee shop",
+        ],
         Usage = "NAMESPACE", MinArguments = 1, MaxArguments = 1, Completes = AccessClient.NamespaceKind,
-        Flags = QuotaFlags,
+        Flags = SettingFlags,
     };
 
     public static CliCommand BuildList() => new(
@@ -81,9 +88,9 @@ internal static class NamespaceCommands
             new[] { read(space.Used ?? new()) ?? 0, read(space.Quota) }.OfType<long>()
                 .Select(value => format(value).ToString(CultureInfo.InvariantCulture))));
 
-    private static NamespaceDto RequestOf(Invocation run)
+    private static async Task<NamespaceDto> RequestOfAsync(Invocation run, CancellationToken ct)
     {
-        return new NamespaceDto
+        var request = new NamespaceDto
         {
             Name = run.Arguments[0],
             Quota = new QuotaDto
@@ -93,7 +100,11 @@ internal static class NamespaceCommands
                 Tasks = Limit("--quota-tasks", Count),
                 Ports = Limit("--quota-ports", Count),
             },
+            Queue = QueueFlags.Read(run),
         };
+        if (request.Queue is not null)
+            await run.Api.ListQueuesAsync(ct); // fails on an older daemon, which would ignore the settings
+        return request;
 
         long? Limit(string flag, Func<string, long> parse) => run.Parse(flag, text => text == Unlimited ? -1
             : parse(text) is >= 0 and var limit ? limit
