@@ -11,16 +11,16 @@ internal sealed class UsageSessionTests
     private static readonly ServiceId Web = new("web");
 
     [Test]
-    public async Task An_agent_reports_usage_only_after_the_leader_has_asked()
+    public async Task An_agent_reports_usage_once_the_leader_asks()
     {
         await using var rig = new AgentRig();
         var manager = await rig.AddManagerAsync();
-        manager.Settings = new SessionSettings { HeartbeatPeriod = TimeSpan.FromMilliseconds(200) };
         rig.Start(manager.Address);
         var session = await manager.SessionAsync();
         Assert.That((await session.HearAsync<AgentHello>()).Description.Abilities.HasFlag(AgentAbilities.UsageReports));
-        Assert.That(await session.HearAsync<AgentMessage>(next => next is UsageReport or AgentHeartbeat),
-            Is.InstanceOf<AgentHeartbeat>());
+        await session.SendAsync(Assignments.Complete(1, Assignments.Of()));
+        Assert.That(await session.HearAsync<AgentMessage>(next => next is UsageReport or AgentStatusReport),
+            Is.InstanceOf<AgentStatusReport>());
 
         await session.SendAsync(manager.Settings with { UsagePeriod = TimeSpan.FromMilliseconds(500) });
         Assert.That((await session.HearAsync<UsageReport>(report => report.Host is not null)).Host!.Memory, Is.Positive);

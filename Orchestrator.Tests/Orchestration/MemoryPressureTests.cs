@@ -21,6 +21,7 @@ internal sealed class MemoryPressureTests
     {
         _used.Clear();
         _plane = new ControlPlane();
+        _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddCluster();
         _plane.AddNode("a");
         SetEviction("true");

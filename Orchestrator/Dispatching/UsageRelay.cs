@@ -32,7 +32,7 @@ internal sealed class UsageRelay(LiveIdentity identity, TimeProvider time, Func<
     {
         Task<Fetched> fetch;
         lock (_gate)
-            fetch = _fetch ??= FetchAsync();
+            fetch = _fetch is { IsFaulted: false } ? _fetch : _fetch = FetchAsync();
         var isCached = fetch.IsCompleted;
         var (snapshot, at) = await fetch.WaitAsync(ct);
         var age = time.GetElapsedTime(at);

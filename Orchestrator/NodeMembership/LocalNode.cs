@@ -410,6 +410,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         Stats = manager.Output,
         Streams = manager.Streams,
+        Usage = manager.Usage,
     };
 
     private void Activate(StoredNode state, LiveIdentity identity, RunningManager? manager)

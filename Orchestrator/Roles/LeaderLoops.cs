@@ -68,6 +68,7 @@ internal sealed class LeaderLoops
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
+            new MemoryEvictionController(),
         ];
         foreach (var controller in controllers)
             loops.Start(controller.Name, LoopOf(controller).RunAsync);

@@ -23,6 +23,7 @@ internal sealed class RunningManager : IAsyncDisposable
     private readonly HostContext _context;
     private readonly StreamInviter _inviter;
     private readonly StreamBroker _streams;
+    private readonly UsageRelay _usageRelay;
     private ManagerReplica? _role;
 
     private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
@@ -33,6 +34,8 @@ internal sealed class RunningManager : IAsyncDisposable
             node => node == identity.Current.NodeId ? LocalAddress : Address);
         _streams = new StreamBroker(_inviter.InviteAsync, context.Time, context.Ids);
         Streams = new NodeStreams(_streams);
+        _usageRelay = new UsageRelay(identity, context.Time, () => Role.LeaderAddress);
+        Usage = new UsageSource(() => Role.Dispatcher, _usageRelay);
         var relay = new LogRelay(identity, context.Time, () => Role.LeaderAddress);
         Output = new TaskOutput(new TaskStreams(_streams, context.Time, (tasks, options, ct) =>
             Role.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
@@ -44,6 +47,8 @@ internal sealed class RunningManager : IAsyncDisposable
     public TaskOutput Output { get; }
 
     public NodeStreams Streams { get; }
+
+    public UsageSource Usage { get; }
 
     /// <summary>Where it listens for the cluster, with the real port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
@@ -124,6 +129,7 @@ internal sealed class RunningManager : IAsyncDisposable
     {
         await _server.DisposeAsync();
         _inviter.Dispose();
+        _usageRelay.Dispose();
         if (_role is not null)
             await _role.DisposeAsync();
     }

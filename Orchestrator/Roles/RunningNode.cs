@@ -89,6 +89,7 @@ internal sealed class RunningNode : IAsyncDisposable
             GenericResources = context.Options.GenericResources,
             AllowedHostAccess = context.Options.AllowedHostAccess,
             MinFreeDisk = context.Options.MinFreeDisk,
+            MinFreeMemory = context.Options.MinFreeMemory,
             ImageGcFreeDisk = context.Options.ImageGcFreeDisk,
             DaemonVersion = HostDescription.Version,
             Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],

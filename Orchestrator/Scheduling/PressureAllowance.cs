@@ -20,7 +20,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     public static NodeFilter Filter { get; } = new(
         "memory pressure", FilterScope.Group,
         static (group, candidate) =>
-            MemoryPressure.Of(candidate.Node) is null,
+            MemoryPressure.Of(candidate.Node) is null || group.Pressure?.Admits(group, candidate) == true,
         static (_, count) => $"memory pressure on {NodeFilters.Nodes(count)}")
     {
         Wakes = WakeEvents.NodeLabels,

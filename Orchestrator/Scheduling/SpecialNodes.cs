@@ -41,6 +41,9 @@ internal sealed class SpecialNodes
     /// <summary>Of the task that is being placed: the slots of one group may have different volumes.</summary>
     public DataLocation Data { get; set; } = DataLocation.Anywhere;
 
+    /// <summary>Null for a service that has no earlier tasks.</summary>
+    public PressureAllowance? Pressure { get; private set; }
+
     /// <summary>A number that no other group of the table has, from 1.</summary>
     public long Group => _group;
 
@@ -53,6 +56,7 @@ internal sealed class SpecialNodes
     /// <summary>Where the service has tasks in the state, and where it failed lately.</summary>
     public SpecialNodes Read(StateSnapshot state, DateTimeOffset now)
     {
+        Pressure = new PressureAllowance(state, _table);
         foreach (var (node, count) in state.PlacedOf(Request.Service))
             AddTasks(node, count);
         var failures = state.FailuresOf(Request.Service);

@@ -23,7 +23,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     /// <summary>Number of the last set of networks that was taken; 0: the manager has not sent any.</summary>
     private ulong _networks;
 
-    /// <summary>By the settings of this session: the roster's may be those of another leader.</summary>
+    /// <summary>Set by the connected leader: the roster's settings may be those of an earlier one.</summary>
     private volatile bool _acceptsUsage;
 
     /// <summary>In which the manager leads; completes when it has greeted, and never when it does not say it.</summary>

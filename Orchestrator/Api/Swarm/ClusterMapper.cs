@@ -59,7 +59,7 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read)
+        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem
             ? throw ApiException.Bad(problem)

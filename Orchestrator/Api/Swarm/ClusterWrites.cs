@@ -26,6 +26,8 @@ internal static class ClusterWrites
         Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
         if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
             ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
+        if (MemoryPressure.EvictsTasks(next.Spec))
+            ClusterLevel.Require(manager, Formats.Usage, "evictions under memory pressure");
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);

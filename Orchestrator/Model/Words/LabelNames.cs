@@ -71,7 +71,8 @@ public static class LabelNames
     /// <summary>No label, but an option of an endpoint: which attachment of the cluster it stands for.</summary>
     public const string AttachOption = "swarmnet.attach";
 
-    public static ImmutableArray<string> OfCluster { get; } = [DownAfter, Overcommit, RescheduleAfter, SuspectAfter];
+    public static ImmutableArray<string> OfCluster { get; } =
+        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, MemoryLabels.Eviction];
 
     public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, Slots];
 
@@ -80,6 +81,6 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
-        Namespace, Service, Member,
+        Namespace, Service, Member, MemoryLabels.Pressure,
     ];
 }

@@ -67,10 +67,12 @@ internal sealed class QueueRun
             SetAside(one, -1);
             Serve(one);
         }
-        replacing.ForEach(some => Serve(some));
+        replacing.ForEach(some => Serve(some, isReplacement: true));
         TakeTurns();
         foreach (var queue in _held.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
             ServeHeld(queue);
+        if (_run.Preemptions.Deadline is { } deadline)
+            _run.WakeAt(deadline);
     }
 
     /// <summary>Moves the tasks that do not wait in line to the front of the group, and files each part.</summary>
@@ -197,7 +199,7 @@ internal sealed class QueueRun
     }
 
     /// <returns>whether capacity was set aside for the last of these tasks</returns>
-    private bool Serve(TaskGroup these)
+    private bool Serve(TaskGroup these, bool isReplacement = false)
     {
         var (queue, demand) = (_shares.Of(these.Request.Spec.Namespace), Demand.Of(these.Request.Spec));
         var wakes = _run.Place(_tasks, these);
@@ -215,7 +217,9 @@ internal sealed class QueueRun
                 | (wakes.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : wakes);
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
-            hasClaim = _claims.Resolve(new Claimant(blocked.Who, queue, demand, _oldest[these.Key]), blocked);
+            hasClaim = _claims.Resolve(
+                new Claimant(blocked.Who, queue, demand, _oldest[these.Key]) { IsReplacement = isReplacement },
+                blocked);
         _run.Blocked.Clear();
         return hasClaim;
     }

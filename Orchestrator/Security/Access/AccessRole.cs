@@ -60,7 +60,7 @@ internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
 
     public static AccessRole Manager { get; } = new(
         Worker._grants,
-        Grant(Verb.Read, "log", "raft-link", "raft-member"),
+        Grant(Verb.Read, "log", "raft-link", "raft-member", "usage"),
         Grant(Verb.Create, "raft-stream", "stream-invitation"));
 
     /// <summary>The permissions that a custom role could contain too.</summary>
