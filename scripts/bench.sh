@@ -2,8 +2,8 @@
 # Measures, one JSON line a figure on stdout: {"figure":"…","value":…,"unit":"…"}.
 #
 #   scripts/bench.sh                 everything but fleet and micro
-#   scripts/bench.sh NAME…           some of: start, lifecycle, network, access, images (these need root and dockerd),
-#                                    api, autoscale, daemon, gateway, metrics, page, raft, scheduler, fleet, micro
+#   scripts/bench.sh NAME…           some of: start, lifecycle, network, access, images, activation (these need root
+#                                    and dockerd), api, autoscale, daemon, gateway, metrics, page, raft, scheduler, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
@@ -44,11 +44,11 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
   [access]=TaskAccessBenchmark [images]=ImagePushBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
-  [autoscale]=AutoscaleBenchmark
+  [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark
   [daemon]=DaemonBenchmark [gateway]=GatewayBenchmark [metrics]=ScrapeBenchmark [page]=PageBenchmark [raft]=RaftGroup
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
-names=(start lifecycle network access images api autoscale daemon gateway metrics page raft scheduler)
+names=(start lifecycle network access images activation api autoscale daemon gateway metrics page raft scheduler)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -96,7 +96,7 @@ for name in "${names[@]}"; do
     raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
     gateway) scripts/need-packages.sh nginx-light caddy nghttp2-client ;;
-    start | lifecycle | network | access | images)
+    start | lifecycle | network | access | images | activation)
       scripts/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/need-packages.sh docker.io
       [ "$name" != network ] || scripts/need-packages.sh iperf3

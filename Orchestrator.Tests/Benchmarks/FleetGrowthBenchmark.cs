@@ -22,7 +22,7 @@ internal sealed class FleetGrowthBenchmark
     private const double LeastFreeMegabytes = 1500;
 
     private static readonly ImmutableArray<double> Parts = [0.1, 0.3, 0.5, 0.75, 1];
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30); // joining the nodes takes 5
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Stall = TimeSpan.FromSeconds(40);
 

@@ -188,7 +188,7 @@ internal sealed class MemoryPressureTests
     }
 
     private void SetEviction(string value) => _plane.ChangeCluster(cluster =>
-        cluster with { Spec = cluster.Spec with { Labels = StringMap.Empty.Add(MemoryLabels.Eviction, value) } });
+        cluster with { Spec = cluster.Spec with { Labels = StringMap.Empty.Add(LabelNames.MemoryEviction, value) } });
 
     private void SetPressure(string name, string reason = Reason) =>
         _plane.ChangeNode(name, node => node with { Description = node.Description.WithMemoryPressure(reason) });

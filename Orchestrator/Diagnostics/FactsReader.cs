@@ -86,7 +86,7 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
             {
                 Runtime = membership.State.Runtime, Error = membership.Description.RuntimeError,
                 DiskFull = membership.Description.EngineLabels.GetValueOrDefault(LabelNames.DiskFull, ""),
-                MemoryPressure = membership.Description.EngineLabels.GetValueOrDefault(MemoryLabels.Pressure, ""),
+                MemoryPressure = membership.Description.EngineLabels.GetValueOrDefault(LabelNames.MemoryPressure, ""),
             };
         try
         {

@@ -9,26 +9,26 @@ public static class MemoryPressure
     public const string EvictionPrefix = "evicted under memory pressure";
 
     /// <returns>the reason, or null without pressure</returns>
-    public static string? Of(Node node) => node.Description.EngineLabels.GetValueOrDefault(MemoryLabels.Pressure);
+    public static string? Of(Node node) => node.Description.EngineLabels.GetValueOrDefault(LabelNames.MemoryPressure);
 
     /// <param name="reason">empty without pressure</param>
     public static NodeDescription WithMemoryPressure(this NodeDescription description, string reason) =>
         description with
         {
             EngineLabels = reason.Length == 0
-                ? description.EngineLabels.Remove(MemoryLabels.Pressure)
-                : description.EngineLabels.SetItem(MemoryLabels.Pressure, reason),
+                ? description.EngineLabels.Remove(LabelNames.MemoryPressure)
+                : description.EngineLabels.SetItem(LabelNames.MemoryPressure, reason),
         };
 
     public static bool EvictsTasks(ClusterSpec? cluster) =>
-        cluster?.Labels.GetValueOrDefault(MemoryLabels.Eviction) == "true";
+        cluster?.Labels.GetValueOrDefault(LabelNames.MemoryEviction) == "true";
 
     public static bool HasEvicted(ServiceTask? task) =>
         task?.Eviction?.Reason.StartsWith(EvictionPrefix, StringComparison.Ordinal) == true;
 
     /// <returns>null if the labels are valid</returns>
     public static string? ProblemOf(ClusterSpec cluster) =>
-        cluster.Labels.GetValueOrDefault(MemoryLabels.Eviction) is null or "true" or "false"
+        cluster.Labels.GetValueOrDefault(LabelNames.MemoryEviction) is null or "true" or "false"
             ? null
-            : $"label {MemoryLabels.Eviction}: must be true or false";
+            : $"label {LabelNames.MemoryEviction}: must be true or false";
 }

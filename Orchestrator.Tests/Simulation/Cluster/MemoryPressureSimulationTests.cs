@@ -56,7 +56,7 @@ public sealed class MemoryPressureSimulationTests
         cluster.Usage.Others[host.Id] = new(0, cluster.Random.Next(2000, 4200) * MiB, 0, 0);
         if (cluster.AnyManager() is { State.Cluster: null } manager)
         {
-            var spec = new ClusterSpec { Labels = StringMap.Empty.Add(MemoryLabels.Eviction, "true") };
+            var spec = new ClusterSpec { Labels = StringMap.Empty.Add(LabelNames.MemoryEviction, "true") };
             var row = Change.Create(new Orchestrator.Model.Cluster { Id = new("cluster"), Spec = spec });
             manager.Propose(new Transaction { Changes = [row], Format = Transaction.CurrentFormat }, fence: 0, _ => { });
         }

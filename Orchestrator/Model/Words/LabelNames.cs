@@ -9,6 +9,7 @@ public static class LabelNames
 
     // Of the cluster.
     public const string DownAfter = "swarmnet.down-after";
+    public const string MemoryEviction = "swarmnet.memory-eviction";
     public const string Overcommit = "swarmnet.overcommit";
     public const string RescheduleAfter = "swarmnet.reschedule-after";
     public const string SuspectAfter = "swarmnet.suspect-after";
@@ -23,6 +24,7 @@ public static class LabelNames
     // In answers of the API only: among the engine's labels of a node, and the labels of a task.
     public const string DiskFull = "swarmnet.disk-full";
     public const string DiskPressure = "swarmnet.disk-pressure";
+    public const string MemoryPressure = "swarmnet.memory-pressure";
     public const string NetworkError = "swarmnet.network-error";
     public const string Runtime = "swarmnet.runtime";
     public const string RuntimeError = "swarmnet.runtime-error";
@@ -74,7 +76,7 @@ public static class LabelNames
     public const string AttachOption = "swarmnet.attach";
 
     public static ImmutableArray<string> OfCluster { get; } =
-        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, MemoryLabels.Eviction, UsageWeights];
+        [DownAfter, Overcommit, RescheduleAfter, SuspectAfter, MemoryEviction, UsageWeights];
 
     public static ImmutableArray<string> OfNode { get; } = [DrainDeadline, MoveVolumes, NodeWeight, Slots];
 
@@ -83,6 +85,6 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
-        Namespace, Service, Member, MemoryLabels.Pressure,
+        Namespace, Service, Member, MemoryPressure,
     ];
 }

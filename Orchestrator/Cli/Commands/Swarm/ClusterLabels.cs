@@ -61,7 +61,7 @@ internal static class ClusterLabels
         spec.Labels = OptionFlags.Apply(run, ServiceOptions.VolumeFailover, spec.Labels);
         if (run.Has("--memory-eviction"))
             spec.Labels = KeyValues.With(
-                spec.Labels, $"{MemoryLabels.Eviction}={(run.IsOn("--memory-eviction") ? "true" : "false")}");
+                spec.Labels, $"{LabelNames.MemoryEviction}={(run.IsOn("--memory-eviction") ? "true" : "false")}");
         return !ReferenceEquals(before, spec.Labels);
     }
 
