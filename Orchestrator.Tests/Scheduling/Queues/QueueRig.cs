@@ -13,13 +13,15 @@ namespace Orchestrator.Tests.Scheduling.Queues;
 /// </summary>
 internal sealed class QueueRig
 {
+    private readonly int _seed;
     private SchedulingController _scheduler = new();
     private StateSnapshot _seen = StateSnapshot.Empty;
     private DateTimeOffset? _wakeAt;
+    private DateTimeOffset? _reconcileAt;
 
     public QueueRig(int seed = 1)
     {
-        Plane = new ControlPlane(seed);
+        (_seed, Plane) = (seed, new ControlPlane(seed));
         Plane.Propose(new Transaction { Format = Formats.Usage });
     }
 
@@ -39,7 +41,7 @@ internal sealed class QueueRig
     public void SetNode(string name, string settings)
     {
         if (State.Node(new NodeId(name)) is null)
-            Plane.AddNode(name, node => node with { Description = node.Description with { Abilities = (AgentAbilities)(-1) } });
+            Plane.AddNode(name, node => node with { Description = node.Description with { Abilities = (AgentAbilities)(-1), Networking = new() } });
         Plane.ChangeNode(name, node => Parse(settings).Aggregate(node, StorySettings.Apply));
     }
 
@@ -65,7 +67,7 @@ internal sealed class QueueRig
     public ServiceId AddService(string queue, string name, int replicas, string settings)
     {
         Plane.Advance(TimeSpan.FromMilliseconds(1));
-        return Plane.AddService(name, replicas, spec => Parse(settings).Aggregate(spec with { Namespace = Namespaces.ToStored(queue) }, Apply));
+        return Plane.AddService(name, replicas, spec => Parse($"network=none {settings}").Aggregate(spec with { Namespace = Namespaces.ToStored(queue) }, Apply));
     }
 
     public void Update(ServiceId id, string settings) => Plane.UpdateService(id, spec => Parse(settings).Aggregate(spec, Apply), template: true);
@@ -75,10 +77,8 @@ internal sealed class QueueRig
     public void Wait(TimeSpan time)
     {
         var end = Plane.Now + time;
-        for (Settle(); _wakeAt < end; Settle())
-            Plane.Advance(_wakeAt.Value - Plane.Now);
-        Plane.Advance(end - Plane.Now);
-        Settle();
+        for (Settle(); Plane.Now < end; Settle())
+            Plane.Advance(new[] { _wakeAt, _reconcileAt, end }.Where(moment => moment > Plane.Now).Min()!.Value - Plane.Now);
     }
 
     public void Settle()
@@ -91,21 +91,32 @@ internal sealed class QueueRig
             RunAgents();
             if (State.Index != before)
                 continue;
-            Assert.That(new SchedulingController().Decide(Context, "").Parts, Is.Empty, "an event or a timer was missed");
+            Assert.That(
+                new SchedulingController().Decide(Context, "").Parts.SelectMany(part => part.Changes).Select(change => change.Value).OfType<ServiceTask>()
+                    .Select(task => (Stored: OutcomeOf(State.Task(task.Id)!), Decided: OutcomeOf(task))).Where(task => task.Stored != task.Decided),
+                Is.Empty, $"seed {_seed}: an event or a timer was missed");
             return;
         }
-        throw new AssertionException("the controllers never come to rest");
+        throw new AssertionException($"seed {_seed}: the controllers never come to rest");
     }
 
     public void Reconcile()
     {
-        foreach (var id in State.ServicesWithHistory)
-            if (ServiceReconciler.Decide(Context, new ServiceId(id)).Changes is { IsEmpty: false } changes)
-                Plane.Apply([.. changes]);
+        _reconcileAt = null;
+        foreach (var decision in State.ServicesWithHistory.Select(id => ServiceReconciler.Decide(Context, new ServiceId(id))))
+        {
+            _reconcileAt = new[] { _reconcileAt, decision.WakeAt }.Min();
+            if (!decision.Changes.IsEmpty)
+                Plane.Apply([.. decision.Changes]);
+        }
         foreach (var part in State.Nodes.Keys.SelectMany(node => new NodeController().Decide(Context, node).Parts)
             .Concat(State.Sharers.Keys.SelectMany(task => new DependencyController().Decide(Context, task).Parts)))
             Plane.Propose(part);
     }
+
+    /// <summary>Without the counts of refusing nodes, which are updated only when the task might fit.</summary>
+    private string OutcomeOf(ServiceTask task) => $"{State.NameOf(task)} {task.NodeId} {task.Nomination} {task.Eviction?.Reason} "
+        + task.Status.Error.Split(["no suitable node", "cannot take"], StringSplitOptions.None)[0];
 
     private void Schedule()
     {

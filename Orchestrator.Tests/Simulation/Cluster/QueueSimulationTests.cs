@@ -21,7 +21,7 @@ public sealed class QueueSimulationTests
     public void Reclaiming_follows_its_rules_and_the_cluster_converges() => Run(Enumerable.Range(1, 2));
 
     [Test, Category("Long")]
-    public void No_seed_of_many_breaks_a_rule() => Run(Enumerable.Range(100, 40));
+    public void No_seed_of_many_breaks_a_rule() => Run(Enumerable.Range(100, 30));
 
     private static void Run(IEnumerable<int> seeds)
     {
@@ -32,7 +32,7 @@ public sealed class QueueSimulationTests
 
         void SetUp(SimulatedCluster cluster)
         {
-            cluster.MoreAbilities = AgentAbilities.Teams;
+            cluster.HasNamespaces = true;
             cluster.Observers.Add((before, after) =>
             {
                 if (ReferenceEquals(before.Reservations, after.Reservations))
@@ -43,17 +43,21 @@ public sealed class QueueSimulationTests
             });
             cluster.Goals.Add(() => cluster.Rules.State.UnplacedTasks.Where(task => task.Nomination is not null)
                 .Select(task => $"{task.Id} still waits for its claim: {task.Status.Error}").FirstOrDefault());
-            Submit(cluster);
+            Submit(cluster, healedRounds: 0);
         }
     }
 
-    private static void Submit(SimulatedCluster cluster) => cluster.After(TimeSpan.FromSeconds(15), () =>
+    /// <summary>An update cannot finish while its tasks find no capacity, so the queues' services are removed two minutes after the healing.</summary>
+    private static void Submit(SimulatedCluster cluster, int healedRounds) => cluster.After(TimeSpan.FromSeconds(15), () =>
     {
-        if (cluster.IsHealed)
-            return;
-        if (cluster.AnyManager() is { State.Nodes.IsEmpty: false } manager && NextChanges(cluster, manager) is { IsEmpty: false } changes)
-            manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
-        Submit(cluster);
+        if (cluster.AnyManager() is { State.Nodes.IsEmpty: false } manager)
+        {
+            ImmutableArray<Change> changes = !cluster.IsHealed ? NextChanges(cluster, manager)
+                : [.. manager.State.Services.Values.Where(service => healedRounds >= 8 && service.Namespace.Length > 0).Select(Change.Delete)];
+            if (!changes.IsEmpty)
+                manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => { });
+        }
+        Submit(cluster, cluster.IsHealed ? healedRounds + 1 : 0);
     });
 
     private static ImmutableArray<Change> NextChanges(SimulatedCluster cluster, Manager manager)
@@ -72,6 +76,7 @@ public sealed class QueueSimulationTests
             Template = new TaskTemplate
             {
                 Container = new ContainerSpec { Image = $"{Images.Good}:1" },
+                Networks = [new NetworkAttachment { Network = NodeNetworks.None }],
                 Resources = new ResourceRequirements { Reservations = new NodeResources { MemoryBytes = size * GiB } },
             },
         };

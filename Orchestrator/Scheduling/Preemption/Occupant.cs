@@ -11,6 +11,9 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
     /// <summary>Beyond its grace period; then it is not waited for any more.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
+    /// <summary>Keeps the arithmetic on times within range.</summary>
+    private static readonly TimeSpan LongestGrace = TimeSpan.FromDays(3650);
+
     public static Occupant Of(StateSnapshot state, ServiceTask task) =>
         Of(state, task, each => Priority.Of(state, each).Level);
 
@@ -26,9 +29,14 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
     public bool IsLeaving => ReservationTable.IsLeaving(Holder);
 
     /// <summary>It is leaving, and not for so long that it may hang.</summary>
-    public bool LeavesSoon(StateSnapshot state, DateTimeOffset now) => IsLeaving
-        && now - Holder.Meta.UpdatedAt - Patience
-            < (state.StopGraceOf(Holder.ServiceId) ?? Defaults.StopGracePeriod);
+    public bool LeavesSoon(StateSnapshot state, DateTimeOffset now) => IsLeaving && Overdue(state, now) < TimeSpan.Zero;
+
+    /// <summary>Negative while a leaving task is still waited for.</summary>
+    public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
+    {
+        var grace = state.StopGraceOf(Holder.ServiceId) ?? Defaults.StopGracePeriod;
+        return now - Holder.Meta.UpdatedAt - Patience - (grace < LongestGrace ? grace : LongestGrace);
+    }
 
     public NodeUsage LeftBy(NodeUsage usage) => usage.WithTask(Spec, Holder, -1);
 

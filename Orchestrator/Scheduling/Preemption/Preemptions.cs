@@ -28,6 +28,10 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     public NodeOccupants Occupants => _occupants;
 
+    /// <summary>When a claim of this decision stops counting on a task that has not stopped. That causes no event.
+    /// </summary>
+    public DateTimeOffset? Deadline { get; private set; }
+
     /// <summary>
     /// Finds room for tasks of a group that fit nowhere now, and keeps it from groups that come after.
     /// </summary>
@@ -146,6 +150,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         who.Group.Claim(plan.Candidate, plan.Left);
         Keep(plan.Candidate, who.Needed);
         table.Journal.Add(plan.Candidate.Index);
+        foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.LeavesSoon(state, now)))
+            if (now - leaving.Overdue(state, now) is var deadline && (Deadline is null || deadline < Deadline))
+                Deadline = deadline;
     }
 
     private static string Waiting(RoomPlan plan)

@@ -10,8 +10,8 @@ internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<
     /// <summary>Nodes whose tasks one search reads.</summary>
     private const int MaxNodes = 100;
 
-    /// <summary>A search that left out nodes continues with the next ones after this time.</summary>
-    public static readonly TimeSpan SearchPeriod = TimeSpan.FromSeconds(5);
+    /// <summary>The tasks wait for the capacity of those that they replace, and not for their queue's turn.</summary>
+    public bool IsReplacement { get; init; }
 
     public SpecialNodes Group => Who.Group;
 
@@ -26,13 +26,14 @@ internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<
         && NodeFilters.Fixed.PassAll(Group, node) && NodeFilters.Group.PassAll(Group, node);
 
     /// <summary>The part of <see cref="FullNodes"/> that is searched now.</summary>
-    public List<Candidate> NodesToSearch(CandidateTable table, DateTimeOffset now, out bool isPartial)
+    /// <param name="period">after which it is the next part</param>
+    public List<Candidate> NodesToSearch(CandidateTable table, DateTimeOffset now, TimeSpan period, out bool isPartial)
     {
         List<Candidate> all = [.. FullNodes(table)];
         isPartial = all.Count > MaxNodes;
         if (!isPartial)
             return all;
-        var first = (int)(now.UtcTicks / SearchPeriod.Ticks * MaxNodes % all.Count);
+        var first = (int)(now.UtcTicks / period.Ticks * MaxNodes % all.Count);
         return [.. Enumerable.Range(first, MaxNodes).Select(at => all[at % all.Count])];
     }
 }

@@ -7,12 +7,12 @@ namespace Orchestrator.Scheduling.Queues;
 /// <summary>Keeps small tasks from taking the capacity that jobs free on a node, until a large task fits.</summary>
 internal sealed class NodeHolds
 {
-    public static readonly TimeSpan Delay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Delay = TimeSpan.FromMinutes(1);
 
-    public static readonly TimeSpan Limit = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Limit = TimeSpan.FromHours(1);
 
     /// <summary>After a hold has expired, its queue gets no other for this long.</summary>
-    public static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
 
     private const int NodesPerHold = 10;
 
@@ -87,13 +87,13 @@ internal sealed class NodeHolds
     /// <summary>The node that lacks the least. A task needs no hold where the end of any one job is enough.</summary>
     private Candidate? Choose(Claimant claimant)
     {
-        var best = claimant.NodesToSearch(_run.Table, _run.Now, out var isPartial)
+        var best = claimant.NodesToSearch(_run.Table, _run.Now, Delay, out var isPartial)
             .Where(node => WithoutJobs(claimant, node) is not null && EndingOn(node).Any(
                 job => !Demand.Of(job.Spec).IsEmpty
                     && !Preemptions.FitsWith(job.LeftBy(node.Usage), claimant.Group, node)))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.Tie));
         if (best is null && isPartial)
-            _run.WakeAt(_run.Now + Claimant.SearchPeriod);
+            _run.WakeAt(_run.Now + Delay);
         return best;
     }
 

@@ -13,6 +13,9 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <summary>Lets short tasks end by themselves, and limits the rate of any chain of preemptions.</summary>
     public static readonly TimeSpan ReclaimDelay = TimeSpan.FromSeconds(10);
 
+    /// <summary>A search that left out nodes continues with the next ones after this time.</summary>
+    public static readonly TimeSpan SearchPeriod = TimeSpan.FromSeconds(5);
+
     /// <summary>Tasks of one queue that wait for preempted tasks at the same time.</summary>
     private const int MaxClaims = 64;
 
@@ -55,7 +58,6 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         Claim(claimant, plan, task, reason: "");
         run.Nominate(task.Id, task.Nomination);
         _vacated.Add(node.Index);
-        run.WakeAt(run.Now + ReclaimDelay); // a victim that never stops causes no event
         Admit(claimant, blocked.Indexes[0], task.Status.Error);
         return true;
     }
@@ -66,14 +68,14 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task)
             || _planner.FloorFor(claimant) is not { } floor || !run.IsDue(claimant.Since + ReclaimDelay))
             return false;
-        var nodes = claimant.NodesToSearch(run.Table, run.Now, out var isPartial);
+        var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
         if (isPartial)
             nodes.InsertRange(0, _vacated.Select(index => run.Table[index]).Where(claimant.IsFull));
         nodes.RemoveAll(holds.IsHeld); // the victims would have to make room for the holder too
         if (_planner.Plan(claimant, nodes, floor) is not { } plan)
         {
             if (isPartial)
-                run.WakeAt(run.Now + Claimant.SearchPeriod);
+                run.WakeAt(run.Now + SearchPeriod);
             return false;
         }
         // The victim's status must not name another namespace.
@@ -132,7 +134,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         var queue = claimant.Queue;
         if (holds.Blocks(claimant))
             return "capacity is held for a larger task that has waited longer";
-        if (claimant.Demand.IsEmpty || shares.ActiveWeight == queue.Weight
+        if (claimant.IsReplacement || claimant.Demand.IsEmpty || shares.ActiveWeight == queue.Weight
             || !claimant.FullNodes(run.Table).Any())
             return null;
         return queue.Covers(claimant.Demand) ? $"queue {queue.Name} is below its guarantee"

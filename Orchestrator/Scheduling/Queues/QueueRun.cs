@@ -21,7 +21,6 @@ internal sealed class QueueRun
     private readonly StateSnapshot _state;
     private readonly SchedulingRun _run;
     private readonly ServiceTask[] _tasks;
-    private readonly DateTimeOffset _now;
     private readonly QueueShares _shares;
     private readonly NodeHolds _holds;
     private readonly QueueClaims _claims;
@@ -39,7 +38,7 @@ internal sealed class QueueRun
     public QueueRun(StateSnapshot state, SchedulingRun run, ServiceTask[] tasks, List<TaskGroup> groups,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> waiting)
     {
-        (_state, _run, _tasks, _now, _waiting) = (state, run, tasks, run.Now, waiting);
+        (_state, _run, _tasks, _waiting) = (state, run, tasks, waiting);
         _shares = new QueueShares(state, groups.Select(group => group.Request.Spec));
         _holds = new NodeHolds(state, run, tasks);
         _claims = new QueueClaims(state, run, _shares, _holds);
@@ -67,10 +66,12 @@ internal sealed class QueueRun
             SetAside(one, -1);
             Serve(one);
         }
-        replacing.ForEach(some => Serve(some));
+        replacing.ForEach(some => Serve(some, isReplacement: true));
         TakeTurns();
         foreach (var queue in _held.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
             ServeHeld(queue);
+        if (_run.Preemptions.Deadline is { } deadline)
+            _run.WakeAt(deadline);
     }
 
     /// <summary>Moves the tasks that do not wait in line to the front of the group, and files each part.</summary>
@@ -118,7 +119,7 @@ internal sealed class QueueRun
     {
         if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old
             || old.Revision == task.Revision || old.Desired <= TaskState.Complete || old.Eviction?.For is not null
-            || (old.Status.State.IsTerminal() && _now - old.Meta.UpdatedAt >= Handover))
+            || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
             return false;
         var freed = Demand.Of(_state.SpecOf(old));
         return Demand.Of(group.Request.Spec)
@@ -197,7 +198,7 @@ internal sealed class QueueRun
     }
 
     /// <returns>whether capacity was set aside for the last of these tasks</returns>
-    private bool Serve(TaskGroup these)
+    private bool Serve(TaskGroup these, bool isReplacement = false)
     {
         var (queue, demand) = (_shares.Of(these.Request.Spec.Namespace), Demand.Of(these.Request.Spec));
         var wakes = _run.Place(_tasks, these);
@@ -215,7 +216,9 @@ internal sealed class QueueRun
                 | (wakes.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : wakes);
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
-            hasClaim = _claims.Resolve(new Claimant(blocked.Who, queue, demand, _oldest[these.Key]), blocked);
+            hasClaim = _claims.Resolve(
+                new Claimant(blocked.Who, queue, demand, _oldest[these.Key]) { IsReplacement = isReplacement },
+                blocked);
         _run.Blocked.Clear();
         return hasClaim;
     }

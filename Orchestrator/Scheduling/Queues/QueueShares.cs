@@ -66,10 +66,6 @@ internal sealed class QueueShares
     /// <summary>A paused node counts, because its tasks keep running.</summary>
     public static bool IsCounted(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
 
-    /// <summary>Before any scaling to the capacity.</summary>
-    public static Int128 AmountOf(ResourceGuarantee guarantee, long capacity) =>
-        guarantee.IsRelative ? (Int128)capacity * guarantee.Amount / ResourceGuarantee.Whole : guarantee.Amount;
-
     /// <param name="space">as stored</param>
     public QueueShare Of(string space)
     {
@@ -105,17 +101,20 @@ internal sealed class QueueShares
             var (stated, implied) = (new List<(QueueShare, long)>(), new List<(QueueShare, long)>());
             foreach (var queue in guaranteed)
                 if (queue.Settings.Guarantees.FirstOrDefault(one => one.Resource == resource) is { } own)
-                    stated.Add((queue, (long)Int128.Min(total, AmountOf(own, total))));
+                    stated.Add((queue, AmountOf(own, total)));
                 else
                     implied.Add((queue, Implied(queue, total)));
             Divide(resource, implied, total - Divide(resource, stated, total));
         }
     }
 
-    private long Implied(QueueShare queue, long total) => (long)queue.Settings.Guarantees
+    private static long AmountOf(ResourceGuarantee guarantee, long capacity) =>
+        guarantee.IsRelative ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.Whole) : guarantee.Amount;
+
+    private long Implied(QueueShare queue, long total) => queue.Settings.Guarantees
         .Where(one => one.Amount > 0 && Capacity.GetValueOrDefault(one.Resource) > 0)
         .Select(one => one.IsRelative ? AmountOf(one, total)
-            : (Int128)total * one.Amount / Math.Max(one.Amount, Capacity[one.Resource]))
+            : (long)((Int128)total * one.Amount / Math.Max(one.Amount, Capacity[one.Resource])))
         .DefaultIfEmpty().Min();
 
     /// <returns>the part of <paramref name="available"/> that was given</returns>
