@@ -22,11 +22,11 @@ public sealed class EventPatternTests
         Assert.That(EventPattern.ProblemOf(pattern), Is.Null);
     }
 
-    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of node, network, secret, config, service, volume, task, certificate, "
+    [TestCase("tsk.failed", "'tsk.failed': unknown event type 'tsk': expected one of node, network, secret, config, service, volume, task, namespace, certificate, "
         + "service-name, volume-move, backup-policy, backup. Did you mean task?")]
     [TestCase("service.failed", "'service.failed': unknown action 'failed': expected one of create, update, remove")]
     [TestCase("task.faild", "'task.faild': unknown action 'faild': expected one of running, complete, shutdown, failed, rejected, "
-        + "orphaned. Did you mean failed?")]
+        + "orphaned, preempt, hold. Did you mean failed?")]
     public void What_could_never_fit_is_explained(string pattern, string problem) =>
         Assert.That(EventPattern.ProblemOf(pattern), Is.EqualTo(problem));
 }

@@ -28,6 +28,7 @@ internal static class EventRules
         [
             .. Enum.GetValues<TaskState>().Where(state => state is >= TaskState.Running and not TaskState.Remove)
                 .Select(state => state.Word()),
+            QueueEvents.Preempt, QueueEvents.Hold,
         ],
         EmitTask);
 
@@ -56,6 +57,8 @@ internal static class EventRules
         if (change.Value is ServiceTask { Status.State: >= TaskState.Running and var state } task
             && state != batch.Before.Task(task.Id)?.Status.State)
             batch.Add(Table.Tasks, state.Word(), task.Key, OfTask(task, batch.After));
+        if (change.Value is ServiceTask changed)
+            QueueEvents.EmitTask(batch, changed);
     }
 
     private static void EmitVolume(EventBatch batch, Change change)

@@ -94,6 +94,8 @@ public static class Formats
     internal static int OfNetwork(SwarmNetwork network) =>
         !network.SharedWith.IsEmpty ? Teams : network.ExtraSubnets.IsEmpty ? Networks : Volumes;
 
+    internal static int OfNamespace(ClusterNamespace space) => space.Queue is null ? Teams : Usage;
+
     internal static int OfVolume(Volume volume) =>
         volume.Hold is not null || volume.IsIncomplete || volume.Origin.Length > 0 ? Pods : Volumes;
 
@@ -114,6 +116,7 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
+        { Nomination: not null } => Usage,
         { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Pods,
         { Status.Detected: not null } => Gateway,
         { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Lifecycle,

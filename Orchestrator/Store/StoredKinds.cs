@@ -90,7 +90,11 @@ internal static class StoredKinds
     public static readonly StoredKind<StandaloneSequence> StandaloneSequences =
         new(Table.StandaloneSequences, "placement sequence", Formats.Standalones);
 
-    public static readonly StoredKind<ClusterNamespace> Namespaces = new(Table.Namespaces, "namespace", Formats.Teams);
+    public static readonly StoredKind<ClusterNamespace> Namespaces = new(Table.Namespaces, "namespace", Formats.Teams)
+    {
+        FieldFormat = Formats.OfNamespace,
+        Events = QueueEvents.Settings,
+    };
 
     public static readonly StoredKind<User> Users = new(Table.Users, "user", Formats.Teams);
 

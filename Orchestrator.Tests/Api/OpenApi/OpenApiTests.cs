@@ -122,6 +122,7 @@ public sealed class OpenApiTests
             Change.Create(InternalAuthority.Create(ApiHost.Now().CreatedAt)),
             Change.Create(new ServiceNameRecord { Id = "name1", Spec = new() { Name = "web", DnsName = "web", Network = new("net1") } }),
             Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
+            Change.Create(new ClusterNamespace { Name = "web", Queue = new() { Weight = 2 } }),
             Change.Create(new VolumeMove { Id = "web", Volumes = ["web"], Source = node.Id, Phase = VolumeMovePhase.Failed }),
             Change.Create(new Volume { Id = "volume1", Meta = ApiHost.Now(), Name = "web", NodeId = node.Id, EngineName = "web" }));
         var backups = new BackupSettings { Repository = new() { Location = "/backups", PasswordSecret = "web" } };

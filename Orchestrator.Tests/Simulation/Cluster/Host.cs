@@ -33,7 +33,9 @@ internal sealed class Host
         Hostname = Id.Value,
         Platform = new Platform { Os = "linux", Architecture = "x86_64" },
         Resources = new NodeResources { NanoCpus = 8_000_000_000, MemoryBytes = Memory },
-        Abilities = _cluster.Usage.IsEnabled ? AgentAbilities.UsageReports : AgentAbilities.None,
+        Abilities = (_cluster.Usage.IsEnabled ? AgentAbilities.UsageReports : AgentAbilities.None)
+            | (_cluster.HasNamespaces ? AgentAbilities.Teams : AgentAbilities.None),
+        Networking = _cluster.HasNamespaces ? new() : null,
     };
 
     /// <summary>Bytes.</summary>

@@ -55,6 +55,9 @@ internal sealed class SimulatedCluster : IApplication
 
     public SimulatedUsage Usage { get; }
 
+    /// <summary>The agents support namespaces, for services on the network <c>none</c>.</summary>
+    public bool HasNamespaces { get; set; }
+
     /// <summary>A scenario's further controllers; each leader creates its own.</summary>
     public List<Func<IController>> MoreControllers { get; } = [];
 

@@ -24,6 +24,7 @@ internal sealed class MetricsReport : IDisposable
         StateGauges.AddTo(_gauges, context);
         CertificateGauges.AddTo(_gauges, context);
         BackupGauges.AddTo(_gauges, context);
+        QueueGauges.AddTo(_gauges, context);
         _tasks = new TaskGauges(_gauges, context);
         _traffic = new TrafficGauges(_gauges, context);
         _listener = Listen(
