@@ -21,7 +21,6 @@ internal sealed class QueueRun
     private readonly StateSnapshot _state;
     private readonly SchedulingRun _run;
     private readonly ServiceTask[] _tasks;
-    private readonly DateTimeOffset _now;
     private readonly QueueShares _shares;
     private readonly NodeHolds _holds;
     private readonly QueueClaims _claims;
@@ -39,7 +38,7 @@ internal sealed class QueueRun
     public QueueRun(StateSnapshot state, SchedulingRun run, ServiceTask[] tasks, List<TaskGroup> groups,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> waiting)
     {
-        (_state, _run, _tasks, _now, _waiting) = (state, run, tasks, run.Now, waiting);
+        (_state, _run, _tasks, _waiting) = (state, run, tasks, waiting);
         _shares = new QueueShares(state, groups.Select(group => group.Request.Spec));
         _holds = new NodeHolds(state, run, tasks);
         _claims = new QueueClaims(state, run, _shares, _holds);
@@ -120,7 +119,7 @@ internal sealed class QueueRun
     {
         if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old
             || old.Revision == task.Revision || old.Desired <= TaskState.Complete || old.Eviction?.For is not null
-            || (old.Status.State.IsTerminal() && _now - old.Meta.UpdatedAt >= Handover))
+            || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
             return false;
         var freed = Demand.Of(_state.SpecOf(old));
         return Demand.Of(group.Request.Spec)
