@@ -2,7 +2,10 @@ using Orchestrator.Agents.Sampling;
 using Orchestrator.Model;
 using Orchestrator.Networking.Traffic;
 using Orchestrator.Primitives;
+using Orchestrator.Proxy;
 using Orchestrator.Tests.Builders;
+using Orchestrator.Tests.Consensus;
+using Orchestrator.Tests.Proxy;
 
 namespace Orchestrator.Tests.Agents;
 
@@ -32,11 +35,14 @@ internal sealed class UsageSessionTests
         var arrivals = new RequestArrivals();
         Assert.That(Read(0, Proxy("a", 5000)), Is.Null, "the requests before the first reading are no rate");
         Assert.That(Read(2, Proxy("a", 5020, inFlight: 3)), Is.EqualTo((10.0, 3)));
-        Assert.That(Read(4, Proxy("a", 5024, inFlight: 1) with { IsDraining = true }, Proxy("b", 6, 1)), Is.EqualTo((5.0, 2)));
+        Assert.That(Read(3, Proxy("a", 5022), new ProxyReport { Instance = "b", Load = new() }), Is.EqualTo((2.0, 0)));
+        Assert.That(Read(4, Proxy("a", 5024, inFlight: 1) with { IsDraining = true }, Proxy("b", 6, 1)), Is.EqualTo((8.0, 2)));
         Assert.That(Read(6, Proxy("b", 2)), Is.EqualTo((1.0, 0)), "a reset counter");
         Assert.That(Read(8, Proxy("c", 2)), Is.Null, "a crash loses requests");
         Assert.That(Read(10, Proxy("c", 2)), Is.EqualTo((0.0, 0)));
         Assert.That(Read(12, Proxy("c", 2), new ProxyReport { Instance = "older" }), Is.Null);
+        Assert.That(Read(14), Is.Null, "the proxies did not respond");
+        Assert.That(Read(16, Proxy("c", 9_000_000)), Is.Null, "its total is not an increase");
 
         (double, int)? Read(int second, params ProxyReport[] reports) =>
             arrivals.Add([.. reports], TimeSpan.FromSeconds(second)) is { } samples
@@ -47,6 +53,30 @@ internal sealed class UsageSessionTests
         {
             Instance = instance, Load = new() { Services = [new() { Service = Web, Admitted = admitted, InFlight = inFlight }] },
         };
+    }
+
+    [Test]
+    public async Task Request_rates_are_read_from_a_proxy_over_its_control_socket()
+    {
+        await using var proxy = await ProxyRig.StartAsync();
+        await proxy.ServeAsync();
+        using var directory = new TemporaryDirectory();
+        using var socket = new ControlSocket(Path.Combine(directory.Path, ProxyFiles.Socket(1)));
+        using var life = new CancellationTokenSource();
+        var serving = socket.RunAsync(proxy.Server.Respond, TimeProvider.System, life.Token);
+        var time = new FakeTimeProvider();
+        var meter = new RequestMeter(directory.Path, time);
+        await proxy.SendAsync();
+        Assert.That(await meter.SampleAsync(life.Token), Is.Null);
+
+        for (var i = 0; i < 6; i++)
+            await proxy.SendAsync();
+        time.Advance(TimeSpan.FromSeconds(2));
+        var sample = (await meter.SampleAsync(life.Token))!.Value.Single();
+
+        Assert.That((sample.ServiceId.Value, sample.PerSecond), Is.EqualTo(("shop-id", 3.0)));
+        await life.CancelAsync();
+        await serving;
     }
 
     [Test]

@@ -90,6 +90,24 @@ internal sealed class HistoryReplicationTests
         Assert.That(follower.Store.FrameStarts(HistoryTier.Finest), Is.Empty);
     }
 
+    [Test]
+    public async Task A_round_without_work_allocates_little_with_a_full_history()
+    {
+        var time = new FakeTimeProvider();
+        using var rig = new HistoryRig(time);
+        foreach (var tier in HistoryTier.All)
+            for (var start = T0 - tier.Retention; start < T0; start += tier.Step)
+                rig.Add(tier, start, 1);
+        var replication = Replication(rig, time, isLeader: true, rig);
+        await replication.RoundAsync(CancellationToken.None);
+        time.Advance(TimeSpan.FromMinutes(5));
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var round = replication.RoundAsync(CancellationToken.None);
+
+        Assert.That((round.IsCompletedSuccessfully, GC.GetAllocatedBytesForCurrentThread() - before < 64 << 10), Is.EqualTo((true, true)));
+    }
+
     /// <param name="sources">null is an older manager</param>
     private static HistoryReplication Replication(HistoryRig own, TimeProvider time, bool isLeader, params HistoryRig?[] sources) => new(
         own.Store, () => new(isLeader, [.. sources.Select((_, i) => $"{i}")]),

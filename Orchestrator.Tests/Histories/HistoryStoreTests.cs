@@ -155,7 +155,7 @@ internal sealed class HistoryStoreTests
         File.WriteAllText(rig.Folder, "in the way");
         rig.Add(Minutes, T0, 1);
         File.Delete(rig.Folder);
-        rig.FreeBytes = 100 << 20;
+        rig.FreeBytes = 1500L << 20;
         rig.Add(Minutes, T0 + 60, 2);
         Assert.That((rig.Store.IsWritable, Directory.Exists(rig.Folder)), Is.EqualTo((false, false)));
 

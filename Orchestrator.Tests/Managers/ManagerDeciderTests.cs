@@ -76,6 +76,13 @@ public sealed class ManagerDeciderTests
     }
 
     [Test]
+    public void A_new_cluster_without_its_first_node_needs_no_step()
+    {
+        ManagerView view = Voters(1);
+        Assert.That(ManagerDecider.Next(view with { Nodes = view.Nodes.Remove("n1") }), Is.Null);
+    }
+
+    [Test]
     public void A_node_that_lost_its_disk_replaces_its_former_member()
     {
         var wiped = Voters(1, 2, 3).Away(3).WithLearner(4, "n3");

@@ -43,8 +43,9 @@ internal sealed class MemoryPressureTests
 
     [Test]
     public void A_single_node_under_pressure_still_restarts_and_updates_its_tasks(
-        [Values(ModeKind.Replicated, ModeKind.Global)] ModeKind mode, [Values] UpdateOrder order)
+        [Values(ModeKind.Replicated, ModeKind.Global)] ModeKind mode, [Values] UpdateOrder order, [Values(1, 5)] int history)
     {
+        SetHistoryLimit(history);
         var web = Add("web", 1, spec => spec with { Mode = spec.Mode with { Kind = mode }, Update = new() { Order = order } });
         SetPressure("a");
         _plane.Report(_plane.Running(web).Single(), TaskState.Failed);
@@ -55,10 +56,12 @@ internal sealed class MemoryPressureTests
         Assert.That(_plane.Running(web).Single().Revision, Is.GreaterThan(restarted.Revision));
     }
 
-    [TestCase(false, "b")]
-    [TestCase(true, "a")]
-    public void A_restart_goes_to_another_node_unless_the_task_has_a_volume(bool hasVolume, string expected)
+    [TestCase(false, 5, "b")]
+    [TestCase(true, 5, "a")]
+    [TestCase(true, 0, "a")]
+    public void A_restart_goes_to_another_node_unless_the_task_has_a_volume(bool hasVolume, int history, string expected)
     {
+        SetHistoryLimit(history);
         var web = Add("web", 1, spec => hasVolume ? WithMount(spec, MountType.Volume, "data") : spec);
         _plane.AddNode("b");
         SetPressure("a");
@@ -105,7 +108,7 @@ internal sealed class MemoryPressureTests
     [Test]
     public void An_evicted_task_waits_for_the_recovery_and_then_protects_its_node_for_a_while([Values(0, 5)] int history)
     {
-        _plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { TaskHistoryLimit = history } });
+        SetHistoryLimit(history);
         var one = Add("one", 500);
         Add("two", 400);
         SetPressure("a");
@@ -125,6 +128,7 @@ internal sealed class MemoryPressureTests
     {
         Add("global", 900, spec => spec with { Mode = new() { Kind = ModeKind.Global } });
         Add("database", 900, spec => WithMount(spec, MountType.Volume, "data"));
+        Add("per-node", 900, spec => WithMount(spec, MountType.Volume, "data-{{.Node.ID}}"));
         Add("files", 900, spec => WithMount(spec, MountType.Bind, "/srv"));
         Add("exporter", 900, spec => spec with { Labels = spec.Labels.Add("swarmnet.network-from", "database") });
         SetPressure("a");
@@ -189,6 +193,9 @@ internal sealed class MemoryPressureTests
 
     private void SetEviction(string value) => _plane.ChangeCluster(cluster =>
         cluster with { Spec = cluster.Spec with { Labels = StringMap.Empty.Add(MemoryLabels.Eviction, value) } });
+
+    private void SetHistoryLimit(int limit) =>
+        _plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { TaskHistoryLimit = limit } });
 
     private void SetPressure(string name, string reason = Reason) =>
         _plane.ChangeNode(name, node => node with { Description = node.Description.WithMemoryPressure(reason) });

@@ -45,11 +45,18 @@ internal static class HistoryExchange
         foreach (var tier in HistoryTier.All)
         {
             var (from, until) = (HistoryTier.Floor(now - tier.Retention, tier.Step), now + MaxSkew);
-            foreach (var start in history.FrameStarts(tier).Where(start => start < until).Order().Append(until))
+            for (var start = from; start < until; start += tier.Step)
+                if (history.Has(tier, start))
+                {
+                    AddUntil(start);
+                    from = start + tier.Step;
+                }
+            AddUntil(until);
+
+            void AddUntil(long end)
             {
-                if (start > from)
-                    gaps.Add(new HistoryGap { Step = tier.Step, From = from, Until = start });
-                from = Math.Max(from, start + tier.Step);
+                if (end > from)
+                    gaps.Add(new HistoryGap { Step = tier.Step, From = from, Until = end });
             }
         }
         return new HistoryRequest { Gaps = gaps.DrainToImmutable() };
@@ -62,13 +69,10 @@ internal static class HistoryExchange
         var (rows, written) = (new List<HistoryRow>(), 0);
         foreach (var tier in HistoryTier.All)
         {
-            var gaps = new Stack<HistoryGap>(request.Gaps.Where(gap => gap.Step == tier.Step).OrderBy(gap => gap.From));
-            foreach (var start in history.FrameStarts(tier).OrderDescending())
+            foreach (var start in Requested(history, tier, request).OrderDescending())
             {
-                while (gaps.TryPeek(out var later) && later.From > start)
-                    gaps.Pop();
-                if (written >= BatchBytes || !gaps.TryPeek(out var gap) || start >= gap.Until)
-                    continue;
+                if (written >= BatchBytes)
+                    return;
                 history.ReadFrame(tier, start, rows);
                 if (rows.Count == 0)
                     continue;
@@ -102,5 +106,17 @@ internal static class HistoryExchange
             rest = rest[header.FrameSize..];
         }
         return response.Length >= BatchBytes;
+    }
+
+    private static IEnumerable<long> Requested(HistoryStore history, HistoryTier tier, HistoryRequest request)
+    {
+        var gaps = request.Gaps.Where(gap => gap.Step == tier.Step).OrderBy(gap => gap.From).ToArray();
+        var starts = Array.ConvertAll(gaps, gap => gap.From);
+        return history.FrameStarts(tier).Where(start =>
+        {
+            var found = Array.BinarySearch(starts, start);
+            var last = found >= 0 ? found : ~found - 1;
+            return last >= 0 && start < gaps[last].Until;
+        });
     }
 }

@@ -87,9 +87,9 @@ internal sealed partial class HistoryReplication(
         var now = Now;
         var newest = history.FrameStarts(HistoryTier.Finest).Where(start => start <= now).DefaultIfEmpty().Max();
         var completeUntil = Math.Max(newest + HistoryTier.Finest.Step, now - tier.Step);
-        var missing = history.FrameStarts(finer).Select(start => HistoryTier.Floor(start, tier.Step)).Distinct()
+        var missing = history.FrameStarts(finer).Select(start => HistoryTier.Floor(start, tier.Step))
             .Where(start => start + tier.Step <= completeUntil && start >= now - tier.Retention)
-            .Where(start => !history.Has(tier, start)).Order().ToArray();
+            .Where(start => !history.Has(tier, start)).Distinct().Order().ToArray();
         foreach (var start in missing)
         {
             var count = 0;

@@ -18,8 +18,9 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
 
     private const int MaxBufferedFrames = 6;
 
-    /// <summary>Left to the Raft log.</summary>
-    private static readonly FreeSpaceThreshold Reserve = new(5, 1L << 30);
+    /// <summary>Twice the default of <c>--min-free-disk</c>, so that the history never makes a disk count as full.
+    /// </summary>
+    private static readonly FreeSpaceThreshold Reserve = new(10, 2L << 30);
 
     private readonly string _directory;
     private readonly TimeProvider _time;
@@ -46,9 +47,9 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     public bool Has(HistoryTier tier, long start) =>
         Buffered(tier, start) is not null || _tiers.Value[tier.Step].With(start) is not null;
 
-    /// <summary>In no order.</summary>
+    /// <summary>In no order. A frame that is being written may appear twice.</summary>
     public IEnumerable<long> FrameStarts(HistoryTier tier) =>
-        (tier == HistoryTier.Finest ? _buffered.Keys : []).Union(_tiers.Value[tier.Step].FrameStarts);
+        (tier == HistoryTier.Finest ? _buffered.Keys : []).Concat(_tiers.Value[tier.Step].FrameStarts);
 
     /// <summary>Stores a frame, unless one with that start exists.</summary>
     /// <param name="rows">in the order of their keys; they receive their checksums</param>

@@ -33,7 +33,8 @@ internal static class ManagerDecider
             : Removable(view, unwanted.Where(member => member.Id != view.Self)) is { } voter
                 ? new ManagerStep.Remove(voter, NotWanted)
             : Removable(view, unwanted) is { } self ? new ManagerStep.HandOver(self)
-            : unwanted is [var stays, ..] ? new ManagerStep.Wait(WhyNot(view, stays))
+            // A new cluster has a leader before it has its first node.
+            : unwanted is [var stays, ..] && !view.Nodes.IsEmpty ? new ManagerStep.Wait(WhyNot(view, stays))
             : null;
     }
 

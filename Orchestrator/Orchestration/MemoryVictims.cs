@@ -1,4 +1,3 @@
-using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Scheduling.Preemption;
@@ -76,7 +75,8 @@ internal static class MemoryVictims
     private static bool IsBoundToNode(StateSnapshot state, ServiceTask task) => task.OnlyNode is not null
         || state.SpecOf(task).Template.AllMounts().Any(mount => mount.Type == MountType.Bind
             ? !mount.ReadOnly
-            : VolumeMounts.IsNamed(mount) && !VolumeDrivers.IsRemote(mount.Volume?.Driver));
+            : mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()
+                && !VolumeDrivers.IsRemote(mount.Volume?.Driver));
 
     /// <summary>A predecessor that is no longer in the task history may have been evicted.</summary>
     private static bool IsInCooldown(ReconcileContext context, ServiceTask task) =>

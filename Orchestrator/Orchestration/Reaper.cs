@@ -37,10 +37,14 @@ internal static class Reaper
                 plan.Delete(old);
     }
 
-    /// <summary><see cref="VolumeDrains.MayReturn"/> reads the row until the replacement is placed.</summary>
+    /// <summary>
+    /// <see cref="VolumeDrains.MayReturn"/> and the scheduler's filter for memory pressure read the row until the
+    /// replacement is placed.
+    /// </summary>
     private static bool IsNeededForReturn(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
         wanted.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
-        && VolumeHolds.HasStopped(plan.State, old);
+        && (VolumeHolds.HasStopped(plan.State, old)
+            || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));
 
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;
 

@@ -1,3 +1,4 @@
+using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Utilization;
@@ -16,12 +17,10 @@ public static class UsagePeriods
     /// <summary>A round number of workers plus the managers still gets the shorter period.</summary>
     private const double Slack = 1.02;
 
-    private const string AutoscaleLabel = "swarmnet.autoscale";
-
     private static readonly double[] Steps = [2, 3, 5, 10, 15, 30, 60, 120];
 
     public static bool HasAutoscaling(StateSnapshot state) =>
-        state.Services.Values.Any(service => service.Spec.Labels.ContainsKey(AutoscaleLabel));
+        state.Services.Values.Any(service => AutoscaleOptions.Policy.IsSet(service.Spec));
 
     /// <param name="current">zero if there is none yet</param>
     public static TimeSpan Next(TimeSpan current, int nodes, int tasks, bool hasAutoscaling)

@@ -9,6 +9,7 @@ namespace Orchestrator.Networking.Traffic;
 internal sealed class RequestArrivals
 {
     private Dictionary<(string Proxy, ServiceId Service), long> _admitted = [];
+    private string[] _instances = [];
     private string[] _serving = [];
     private TimeSpan? _readAt;
 
@@ -19,10 +20,12 @@ internal sealed class RequestArrivals
         var (before, seconds) = (_admitted, (now - _readAt)?.TotalSeconds ?? 0);
         var rows = reports.SelectMany(report => report.Load?.Services ?? [], (proxy, load) => (proxy.Instance, load))
             .ToArray();
-        var isKnown = (reports.IsEmpty || seconds > 0)
+        // A proxy that the last reading lacks may be new, or may have counted for days and failed to respond once.
+        var isKnown = (reports.IsEmpty || seconds > 0) && rows.All(row => _instances.Contains(row.Instance))
             && reports.All(report => report.Load is not null || report.IsDraining)
             && _serving.All(instance => reports.Any(report => report.Instance == instance));
         _admitted = rows.ToDictionary(row => (row.Instance, row.load.Service), row => row.load.Admitted);
+        _instances = [.. reports.Select(one => one.Instance)];
         (_readAt, _serving) = (now, [.. reports.Where(one => !one.IsDraining).Select(one => one.Instance)]);
         if (!isKnown)
             return null;

@@ -34,6 +34,7 @@ internal static class ClusterInit
     {
         var spec = new SwarmSpecDto();
         await PrometheusFlags.RequireSupportAsync(run, ct);
+        await MemoryEvictionFlag.RequireSupportAsync(run, ct);
         ClusterSettings.Apply(run, spec);
         var request = new SwarmInitDto
         {

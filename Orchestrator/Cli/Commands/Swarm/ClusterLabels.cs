@@ -38,7 +38,7 @@ internal static class ClusterLabels
         Flag.Text(Down, "Heartbeat timeout after which a node is marked down (default: three heartbeats)", "duration"),
         Flag.Text(Reschedule, "Delay before tasks of a down node are replaced, unless their service sets --reschedule "
             + "(default 0s)", "never|duration"),
-        Flag.Switch("--memory-eviction", "Evict tasks from nodes under memory pressure (default false)"),
+        Flag.Switch(MemoryEvictionFlag.Name, "Evict tasks from nodes under memory pressure (default false)"),
         Flag.Switch("--volume-failover", "Let tasks start without their local volumes when a node is down or "
             + "drained (default false; true in upgraded clusters)"),
     ];
@@ -59,9 +59,9 @@ internal static class ClusterLabels
                     spec.Labels, $"{label}={(flag == Reschedule && time == "never" ? time
                         : DurationSyntax.Format(run.Read(flag, time, DurationSyntax.ParseNanoseconds)))}");
         spec.Labels = OptionFlags.Apply(run, ServiceOptions.VolumeFailover, spec.Labels);
-        if (run.Has("--memory-eviction"))
+        if (run.Has(MemoryEvictionFlag.Name))
             spec.Labels = KeyValues.With(
-                spec.Labels, $"{MemoryLabels.Eviction}={(run.IsOn("--memory-eviction") ? "true" : "false")}");
+                spec.Labels, $"{MemoryLabels.Eviction}={(run.IsOn(MemoryEvictionFlag.Name) ? "true" : "false")}");
         return !ReferenceEquals(before, spec.Labels);
     }
 

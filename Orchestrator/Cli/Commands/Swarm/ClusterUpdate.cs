@@ -11,6 +11,7 @@ internal static class ClusterUpdate
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         await PrometheusFlags.RequireSupportAsync(run, ct);
+        await MemoryEvictionFlag.RequireSupportAsync(run, ct);
         var swarm = await run.Api.GetSwarmAsync(ct);
         if (!ClusterSettings.Apply(run, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");

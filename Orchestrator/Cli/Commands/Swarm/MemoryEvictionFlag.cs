@@ -1,0 +1,14 @@
+using Orchestrator.Cli.Commands.Services;
+
+namespace Orchestrator.Cli.Commands.Swarm;
+
+internal static class MemoryEvictionFlag
+{
+    public const string Name = "--memory-eviction";
+
+    private const int Format = 15;
+
+    /// <summary>An older daemon would store the label and ignore it.</summary>
+    public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
+        run.IsOn(Name) ? run.Api.RequireFormatAsync(Format, Name, ct) : Task.CompletedTask;
+}
