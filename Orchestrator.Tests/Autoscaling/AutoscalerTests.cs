@@ -67,9 +67,19 @@ public sealed class AutoscalerTests
         Assert.That((decision.To, decision.Limit), Is.EqualTo((expected, limit)));
     }
 
-    [Test]
-    public void A_forecast_raises_the_count_and_holds_it_for_a_window() =>
-        Assert.That(Replay("max=9,rps=1,predict=true,up-window=1m", 1, 400, _ => 1, second => second is >= 10 and <= 20 ? 4 : 0), Is.EqualTo("10:4 320:1"));
+    [TestCase(20, "10:4 310:1")]
+    [TestCase(350, "10:4 351:1")]
+    public void Tasks_that_a_forecast_starts_stay_for_a_window_or_until_it_ends(int end, string expected) =>
+        Assert.That(Replay("max=9,rps=1,predict=true,up-window=1m", 1, 400, _ => 1, second => second >= 10 && second <= end ? 4 : 0), Is.EqualTo(expected));
+
+    [TestCase("", 4, ScalingLimit.Rate)]
+    [TestCase(",up-rate=100%/1m", 1, ScalingLimit.Rate)]
+    [TestCase(",up-select=disabled", 1, ScalingLimit.Disabled)]
+    public void A_forecast_follows_the_rates_from_zero(string behavior, int expected, ScalingLimit limit)
+    {
+        var decision = new Autoscaler(Policy($"min=0,max=50,rps=1{behavior}")).Decide(new(Start, 0, []) { Floor = 40 });
+        Assert.That((decision.To, decision.Limit), Is.EqualTo((expected, limit)));
+    }
 
     [TestCase(0, ZeroDemand.None, 0, 0)]
     [TestCase(0, ZeroDemand.Wanted, 0, 1)]

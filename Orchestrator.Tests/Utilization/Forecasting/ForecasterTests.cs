@@ -16,8 +16,8 @@ internal sealed class ForecasterTests
         var forecast = Fit((4 * Day) + Nine - 1, Office);
 
         Assert.That((forecast.Model, forecast.BeatsNaive), Is.EqualTo((ForecastModel.Daily, true)));
-        Assert.That(forecast.PeakAt(At((4 * Day) + Nine).AddSeconds(-151)), Is.EqualTo(2));
-        Assert.That(forecast.PeakAt(At((4 * Day) + Nine).AddSeconds(-149)), Is.EqualTo(10));
+        Assert.That(forecast.PeakAt(At((4 * Day) + Nine).AddSeconds(-136)), Is.EqualTo(2));
+        Assert.That(forecast.PeakAt(At((4 * Day) + Nine).AddSeconds(-134)), Is.EqualTo(10));
     }
 
     [Test]
@@ -35,8 +35,8 @@ internal sealed class ForecasterTests
         var forecast = Fit((4 * Day) + Nine - 1, step => step % Day == Nine - 1 ? 3.6f : Office(step));
         var jump = At((4 * Day) + Nine).AddMinutes(-1);
 
-        Assert.That(forecast.PeakAt(jump.AddSeconds(-155)), Is.EqualTo(3.6f));
-        Assert.That(forecast.PeakAt(jump.AddSeconds(-145)), Is.EqualTo(10));
+        Assert.That(forecast.PeakAt(jump.AddSeconds(-140)), Is.EqualTo(3.6f));
+        Assert.That(forecast.PeakAt(jump.AddSeconds(-130)), Is.EqualTo(10));
     }
 
     [TestCase(12, 2, TestName = "A_quiet_Saturday_is_predicted")]
@@ -79,7 +79,7 @@ internal sealed class ForecasterTests
         var forecast = Fit(3 * Hour, step => step);
 
         Assert.That((forecast.Model, forecast.BeatsNaive), Is.EqualTo((ForecastModel.Trend, true)));
-        Assert.That(forecast.PeakAt(At(3 * Hour)), Is.EqualTo((3 * Hour) + 1));
+        Assert.That(forecast.PeakAt(At(3 * Hour).AddMinutes(1)), Is.EqualTo((3 * Hour) + 1));
     }
 
     [Test]
@@ -88,6 +88,14 @@ internal sealed class ForecasterTests
         var (random, value) = (new Random(seed), 100f);
 
         Assert.That(Fit(14 * Day, _ => value += random.NextSingle() - 0.5f).BeatsNaive, Is.False);
+    }
+
+    [Test]
+    public void Noise_around_a_constant_does_not_beat_the_naive_forecast([Values(0f, 0.5f, 0.8f)] float memory)
+    {
+        var (random, noise) = (new Random(1), 0f);
+
+        Assert.That(Fit(14 * Day, _ => 10 + (noise = (memory * noise) + random.NextSingle() - 0.5f)).BeatsNaive, Is.False);
     }
 
     [Test]

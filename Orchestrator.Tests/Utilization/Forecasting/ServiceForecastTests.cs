@@ -128,7 +128,7 @@ internal sealed class ServiceForecastTests
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        Assert.That(_plane.Now - start, Is.EqualTo(TimeSpan.FromSeconds(450)), "00:10, less 60 s and the margin");
+        Assert.That(_plane.Now - start, Is.EqualTo(TimeSpan.FromSeconds(465)), "00:10, less 60 s and the margin");
         Assert.That(_plane.State.Events.ToImage().Events.Single(one => one.Action == "scale").Attributes["message"],
             Does.Match(@"^scaled from 1 to 4: the forecast needs 10; .*limited by the maximum of 4; cpu forecast in use: "
                 + @"10 cores predicted \(daily model, error 0\.\d+ cores, naive error 0\.\d+ cores, start time 60s\)$"));

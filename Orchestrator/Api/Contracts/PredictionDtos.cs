@@ -25,7 +25,7 @@ public sealed record ForecastDto
     /// <summary>The model's recent mean absolute error.</summary>
     public double? Error { get; set; }
 
-    /// <summary>The error of repeating the last value.</summary>
+    /// <summary>The smallest error of the last value, the mean, and their midpoint as a forecast.</summary>
     public double? NaiveError { get; set; }
 
     public string Message { get; set; } = "";

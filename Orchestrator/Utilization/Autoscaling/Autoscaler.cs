@@ -73,7 +73,15 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         var (cause, desired) = input.Floor > 0 ? (ScalingCause.Forecast, input.Floor)
             : input.Zero == ZeroDemand.Wanted ? (ScalingCause.Request, 1)
             : (ScalingCause.Idle, 0);
-        return new() { At = input.Now, To = desired, Desired = desired, Cause = cause };
+        var (allowed, limit) = policy.Up.Select == RateSelection.Disabled
+            ? (0, ScalingLimit.Disabled)
+            : (_rates.Limit(input.Now, 0, desired), ScalingLimit.Rate);
+        // The first task is never held back, because requests wait for it.
+        var to = Math.Min(desired, Math.Max(allowed, 1));
+        return new()
+        {
+            At = input.Now, To = to, Desired = desired, Cause = cause, Limit = to < desired ? limit : ScalingLimit.None,
+        };
     }
 
     private ScalingDecision FromMetrics(ScalingInput input)
@@ -122,7 +130,8 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         // Without data the current count stands in for a metric, which is no evidence that it is needed.
         if (!lacksData || measured > current)
             _highest.Add(now, measured);
-        _highest.Add(now, input.Floor);
+        // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.
+        _highest.Add(now, input.Floor > current ? input.Floor : 0);
         _lowest.Add(now, -measured);
         return Math.Max(Math.Min(Math.Max(current, -_lowest.At(now)), _highest.At(now)), input.Floor);
     }

@@ -11,7 +11,7 @@ public enum ForecastModel
 
 /// <summary>The next steps of one metric, from the model with the smallest error in a back-test.</summary>
 /// <param name="Error">the model's recent mean absolute error, in the metric's unit</param>
-/// <param name="NaiveError">the error of repeating the last value, over the same steps</param>
+/// <param name="NaiveError">the smallest error of a forecast without trend or pattern, over the same steps</param>
 /// <param name="Lead">the time that a new task needs to start</param>
 /// <param name="Next">the last step of the history, and then the forecast</param>
 public sealed record Forecast(ForecastModel Model, double Error, double NaiveError, TimeSpan Lead, UsageSeries Next)
@@ -20,7 +20,7 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
     public const double RequiredErrorRatio = 0.95;
 
     /// <summary>Load does not arrive at the same minute every day.</summary>
-    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(75);
 
     public bool BeatsNaive => Model != ForecastModel.None && Error < RequiredErrorRatio * NaiveError;
 

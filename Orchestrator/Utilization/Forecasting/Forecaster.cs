@@ -43,11 +43,15 @@ public static class Forecaster
             return new(ForecastModel.None, 0, 0, lead, next);
 
         var ahead = horizon + SpareSteps;
-        var best = Candidates(values, test.FirstOrigin, ahead)
+        var mean = values.Where(float.IsFinite).Average();
+        // On noise, any model beats the last value merely by returning to the mean.
+        var naiveError = Persistences.Min(persistence =>
+            test.ErrorOf((origin, _) => float.Lerp(mean, values[origin], persistence)));
+        var best = Candidates(values, mean, test.FirstOrigin, ahead)
             .Select(candidate => (Candidate: candidate, Error: test.ErrorOf(candidate.Predict)))
             .MinBy(tested => tested.Error);
         var last = values.Length - 1;
-        return new(best.Candidate.Model, best.Error, test.ErrorOf((origin, _) => values[origin]), lead, next with
+        return new(best.Candidate.Model, best.Error, naiveError, lead, next with
         {
             Values =
             [
@@ -56,12 +60,12 @@ public static class Forecaster
         });
     }
 
-    private static IEnumerable<Candidate> Candidates(float[] values, int firstOrigin, int ahead)
+    private static IEnumerable<Candidate> Candidates(float[] values, float mean, int firstOrigin, int ahead)
     {
         yield return new(ForecastModel.Trend, (origin, target) => Trend(values, origin, target));
 
         // Keeps the ratio of two values near zero from scaling a whole pattern.
-        var damping = Math.Max(0.05f * values.Where(float.IsFinite).Average(), 1e-9f);
+        var damping = Math.Max(0.05f * mean, 1e-9f);
         // Seven days outvote a weekend. Three follow a new schedule, such as daylight saving time, after two days.
         (ForecastModel Model, Func<int, float> At)[] patterns =
         [
@@ -174,7 +178,7 @@ public static class Forecaster
 
         public int Steps => _origins.Count;
 
-        /// <summary>A missing prediction counts as the naive one, so all models face the same steps.</summary>
+        /// <summary>A missing prediction counts as the last value, so all models face the same steps.</summary>
         public double ErrorOf(Predictor predict)
         {
             double errors = 0, weights = 0;
