@@ -28,7 +28,7 @@ public sealed class AutoscaleCommandTests
     [TestCase("--mode global --autoscale max=3,cpu=1", "only to replicated services")]
     [TestCase("--autoscale max=3,memory=80%", "needs --reserve-memory or --limit-memory")]
     [TestCase("--autoscale max=3,rps=5", "add --domain or --http-port")]
-    [TestCase("--autoscale min=0,max=3,cpu=1", "min=0 needs the gateway")]
+    [TestCase("--autoscale min=0,max=3,cpu=1", "min=0 needs the proxy")]
     [TestCase("--autoscale max=3,query=5", "needs a PromQL query")]
     [TestCase("--autoscale-query up", "has no effect without a target")]
     [TestCase("--autoscale cpu=70%", "expected a maximum")]
@@ -112,6 +112,31 @@ public sealed class AutoscaleCommandTests
         await _cluster.OkAsync(Deploy);
         await _cluster.OkAsync(Deploy.Replace("--detach", "--dry-run", StringComparison.Ordinal));
         Assert.That((_cluster.State.Index, Replicas("shop_web")), Is.EqualTo((index, 6)));
+    }
+
+    [Test]
+    public async Task A_stack_with_a_new_network_is_deployed_at_zero_and_stays_there()
+    {
+        const string Deploy = "stack deploy --detach --resolve-image never -c compose.yaml shop";
+        _cluster.Files["compose.yaml"] = """
+            services:
+              web:
+                image: app
+                x-swarmnet-autoscale: { min: 0, max: 1, predict: true }
+                deploy: { replicas: 0, labels: { swarmnet.http.port: "80", swarmnet.autoscale.idle: 1m } }
+            """;
+        await _cluster.OkAsync(Deploy);
+        Assert.That(await _cluster.OkAsync("explain service shop_web"), Does.Contain("idle: the next request starts a task"));
+        Assert.That((await _cluster.Host.GetAsync("/metrics")).Body,
+            Does.Contain("swarmnet_autoscale_min_replicas{service=\"shop_web\"} 0").And.Match("swarmnet_service_wanted_tasks{.*shop_web.*} 0"));
+
+        _cluster.Files["compose.yaml"] = _cluster.Files["compose.yaml"].Replace("replicas: 0, ", "", StringComparison.Ordinal);
+        var index = _cluster.State.Index;
+        await _cluster.OkAsync(Deploy);
+        Assert.That((_cluster.State.Index, Replicas("shop_web")), Is.EqualTo((index, 0)));
+
+        await _cluster.OkAsync($"{Update} --autoscale off --replicas 1 shop_web");
+        Assert.That(_cluster.Service("shop_web").Spec.Labels.Keys, Has.None.Contains("autoscale"));
     }
 
     [TestCase("x-swarmnet-autoscale: { max: 3, cpus: 1 }", "Did you mean")]

@@ -81,6 +81,20 @@ public sealed class AutoscaleControllerTests
     }
 
     [Test]
+    public void Samples_from_before_scaling_down_do_not_lower_the_count_again()
+    {
+        Create("max=10,cpu=50%,down-window=0s", replicas: 8);
+        Run(3, cores: 4);
+        Run(1, cores: 2);
+        Assert.That(Replicas, Is.EqualTo(4));
+        Run(3, cores: 1);
+        Run(1, cores: 2);
+        Assert.That(Replicas, Is.EqualTo(4), "the remaining tasks had not reported their new load");
+        Run(2, cores: 1);
+        Assert.That(Replicas, Is.EqualTo(2));
+    }
+
+    [Test]
     public void Missing_data_keeps_the_count_and_is_recorded_once()
     {
         Create(Policy, replicas: 6);
@@ -203,7 +217,7 @@ public sealed class AutoscaleControllerTests
                     }),
                 ],
             };
-            var usage = new UsageSnapshot { Nodes = new Dictionary<NodeId, NodeSample> { [new("a")] = new(_plane.Now, report) } };
+            var usage = new UsageSnapshot { Period = TimeSpan.FromSeconds(2), Nodes = new Dictionary<NodeId, NodeSample> { [new("a")] = new(_plane.Now, report) } };
             foreach (var part in _controller.Decide(new(_plane.State, _plane.Now, _plane.Ids) { Usage = usage }, _web.Value).Parts)
                 Assert.That(_plane.Propose(part).Refusal, Is.Null);
             _plane.Converge();

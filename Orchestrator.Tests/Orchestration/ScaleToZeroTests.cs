@@ -186,6 +186,30 @@ internal sealed class ScaleToZeroTests
     }
 
     [Test]
+    public void A_forecast_wakes_the_service_and_keeps_its_start_time_and_port()
+    {
+        var floor = 0;
+        _controller = new AutoscaleController { Floor = (_, _) => floor };
+        _plane.UpdateService(_id, spec => spec with { Labels = spec.Labels.SetItem("swarmnet.autoscale", "min=0,max=1,predict=true") });
+        _plane.ChangeTask(Wanted.Key, task => task with
+        {
+            RunningSince = task.Meta.CreatedAt.AddSeconds(7), Status = task.Status with { Detected = new() { Listening = [3000] } },
+        });
+        Sleep();
+        floor = 1;
+        Run(1);
+        var record = State.AutoscalerOf(_id)!;
+        Assert.That((record.Decisions[^1].Cause, record.StartTime?.TotalSeconds, record.Port?.Port), Is.EqualTo((ScalingCause.Forecast, 7.0, 3000)));
+
+        _plane.Report(Wanted, TaskState.Running);
+        Run(3 * Idle);
+        Assert.That(Replicas, Is.EqualTo(1));
+        floor = 0;
+        Run(Idle);
+        Assert.That(Replicas, Is.Zero);
+    }
+
+    [Test]
     public void Specs_whose_callers_would_be_stranded_are_refused_or_get_a_warning()
     {
         var spec = Service.Spec;

@@ -13,6 +13,9 @@ namespace Orchestrator.Orchestration;
 /// </summary>
 public sealed class AutoscaleController : IController
 {
+    /// <summary>Usage reports after which the samples show how the remaining tasks share the load.</summary>
+    private const int SettlingReports = 3;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>An obstacle, or its end, is recorded once it has lasted this long.</summary>
@@ -90,10 +93,17 @@ public sealed class AutoscaleController : IController
             IsUpdating = service.UpdateStatus is { IsUnderWay: true },
             Zero = policy.Min > 0 ? ZeroDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
         });
+        if (decision.To > 0 && decision.To < current && HasJustScaledDown(context, service))
+            return decision with { To = current, Limit = ScalingLimit.Stabilization };
         return decision.To > current && Math.Max(Quota(state, service), current) is var most && most < decision.To
             ? decision with { To = most, Limit = ScalingLimit.Quota }
             : decision;
     }
+
+    /// <summary>With a short window, the same low samples would shrink the smaller count again each second.</summary>
+    private static bool HasJustScaledDown(ReconcileContext context, Service service) =>
+        context.State.AutoscalerOf(service.Id)?.Decisions.LastOrDefault(one => one.To < one.From) is { } last
+        && (context.Now - last.At).Duration() < SettlingReports * context.Usage.Period;
 
     private Tracked Track(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
     {

@@ -1,7 +1,7 @@
 /** The changes that the page offers, as commands. */
 import { cluster } from './cluster.js';
 import { can } from './server.js';
-import { isJob, modeOf, nodeName } from './states.js';
+import { isAutoscaled, isJob, modeOf, nodeName } from './states.js';
 import { imageOf } from './words.js';
 
 /** Names begin with a letter or digit, so that none is taken for a flag; another one's id stands for it. */
@@ -16,7 +16,7 @@ function nodeArgument(node) {
     return alike === 1 && name !== 'self' ? named(name, node.ID) : node.ID;
 }
 
-export const canScale = service => !modeOf(service).startsWith('global');
+export const canScale = service => !modeOf(service).startsWith('global') && !isAutoscaled(service);
 
 export const scale = service => ({
     title: `Scale ${service.Spec.Name}`,

@@ -6,7 +6,7 @@ import { serviceFilter } from './filter.js';
 import { quotaSummary } from './namespaces.js';
 import { link, remembered } from './route.js';
 import { showsDeploy } from './server.js';
-import { countOf, isJob, modeOf, progressOf, stackOf, updateOf } from './states.js';
+import { countOf, isAutoscaled, isJob, modeOf, progressOf, stackOf, updateOf } from './states.js';
 import { troubles } from './troubles.js';
 import { h } from './view.js';
 import { ago, byName, imageOf } from './words.js';
@@ -91,6 +91,7 @@ export function tasksCell(service) {
             }),
         words,
         modeOf(service) !== 'replicated' && h('span', { class: 'soft' }, ` ${modeOf(service)}`),
+        isAutoscaled(service) && h('span', { class: 'soft' }, wanted ? ' autoscaled' : ' idle'),
     );
 }
 

@@ -57,6 +57,9 @@ export function modeOf(service) {
 
 export const isJob = service => modeOf(service).endsWith('job');
 
+export const isAutoscaled = service =>
+    modeOf(service) === 'replicated' && Boolean(service.Spec.Labels?.['swarmnet.autoscale']);
+
 export const stackOf = service => service.Spec.Labels?.['com.docker.stack.namespace'] ?? '';
 
 /** An update that goes on, waits or failed; null when there is nothing to say. */

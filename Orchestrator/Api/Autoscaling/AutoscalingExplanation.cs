@@ -37,13 +37,19 @@ internal static class AutoscalingExplanation
             Replicas = current,
             Metrics = [.. metrics.Select(Write)],
             Prediction = prediction,
-            Note = metrics.Length == 0 ? null
+            Note = state.IsIdle(service) ? IdleNote(state, service)
+                : metrics.Length == 0 ? null
                 : prediction?.Replicas is { } floor && floor > metrics.Max(metric => metric.Replicas)
                     ? $"the forecast needs {floor}"
                 : NoteOf(state, service, policy, metrics),
             Decisions = [.. (state.AutoscalerOf(service.Id)?.Decisions ?? []).Select(Write)],
         };
     }
+
+    private static string IdleNote(StateSnapshot state, Service service) =>
+        QuotaHeadroom.MaxReplicas(state, service) > 0
+            ? "idle: the next request starts a task"
+            : "idle, and the namespace's quota allows no task for the next request";
 
     private static string? NoteOf(StateSnapshot state, Service service, AutoscalePolicy policy, MetricVerdict[] metrics)
     {

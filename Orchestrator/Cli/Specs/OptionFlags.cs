@@ -21,8 +21,13 @@ internal static class OptionFlags
     {
         foreach (var probe in ProbeOptions.Kinds)
             RemoveReplacedProbe(run, probe, spec);
+        var before = AutoscaleOptions.Policy.Read(spec.Labels);
         foreach (var option in Declared)
             spec.Labels = Apply(run, option, spec.Labels);
+        // The settings for scaling to zero go with min=0.
+        if (before is { Min: 0 } && AutoscaleOptions.Policy.Read(spec.Labels) is not { Min: 0 })
+            foreach (var option in ActivationOptions.All.Where(one => !run.Has(one.Flag)))
+                spec.Labels = With(spec.Labels, option, "");
         // The query goes with the target that needed it.
         if (run.Has(AutoscaleOptions.Policy.Flag) && !run.Has(AutoscaleOptions.Query.Flag)
             && AutoscaleOptions.Policy.Read(spec.Labels) is not { HasQuery: true })

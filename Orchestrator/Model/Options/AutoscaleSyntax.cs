@@ -77,7 +77,7 @@ public static class AutoscaleSyntax
             "true" => true,
             _ => throw Expected("predict to be true or false"),
         };
-        if (predicts && targets.All(target => target.IsQuery))
+        if (predicts && !targets.IsEmpty && targets.All(target => target.IsQuery))
             throw Expected("a cpu, memory or rps target with predict=true, because only those have a history");
         return new(min, max, targets)
         {

@@ -32,8 +32,9 @@ internal static class DeferredLabels
             labels = labels.RemoveRange(labels.Keys.Where(GatewayRules.DependsOnProxy));
             // A policy that needs no proxy stands in, so that the managers still keep the count.
             if (AutoscaleOptions.Policy.Read(labels) is { } policy)
-                labels = labels.Remove(AutoscaleOptions.Query.Label).SetItem(
-                    AutoscaleOptions.Policy.Label, $"min={Math.Max(policy.Min, 1)},max={policy.Max},cpu=1%");
+                labels = labels.Remove(AutoscaleOptions.Query.Label)
+                    .RemoveRange(policy.Min == 0 ? ActivationOptions.All.Select(option => option.Label) : [])
+                    .SetItem(AutoscaleOptions.Policy.Label, $"min={Math.Max(policy.Min, 1)},max={policy.Max},cpu=1%");
         }
         return known with { Labels = labels };
 
