@@ -83,6 +83,19 @@ public sealed class AutoscaleCommandTests
     }
 
     [Test]
+    public async Task An_update_that_drops_the_policy_and_changes_the_count_gets_a_warning()
+    {
+        await _cluster.OkAsync($"{Create} --autoscale {Policy} app");
+        var read = (await _cluster.Host.GetAsync("/services/web")).Json;
+        await ScaleAsync("web", 5);
+        read["Spec"]!["Labels"] = null;
+
+        var response = await _cluster.Host.PostAsync($"/services/web/update?version={read["Version"]!["Index"]}", read["Spec"]!.ToJsonString());
+
+        Assert.That(response.Body, Does.Contain("is no longer autoscaled, and its count changes to 2"));
+    }
+
+    [Test]
     public async Task The_quota_counts_the_replicas_in_effect()
     {
         await _cluster.OkAsync($"{Create} --autoscale {Policy} app");

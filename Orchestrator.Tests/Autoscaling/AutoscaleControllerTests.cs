@@ -108,6 +108,27 @@ public sealed class AutoscaleControllerTests
     }
 
     [Test]
+    public void A_crashing_task_prevents_scaling_down()
+    {
+        Create("max=6,cpu=50%,down-window=0s", replicas: 3);
+        _plane.Advance(TimeSpan.FromSeconds(5));
+        _plane.Report(_plane.Running(_web)[0], TaskState.Failed);
+        _plane.Converge();
+        Run(3, cores: 0.01);
+        Assert.That(Replicas, Is.EqualTo(3));
+        Run(30, cores: 0.01);
+        Assert.That(Replicas, Is.EqualTo(1), "the replacement runs");
+    }
+
+    [Test]
+    public void Equal_bounds_fix_the_count_without_a_target()
+    {
+        Create("min=2,max=2", replicas: 5);
+        Run(30, cores: 9);
+        Assert.That(Replicas, Is.EqualTo(2));
+    }
+
+    [Test]
     public void Tasks_that_cannot_be_placed_do_not_raise_the_count()
     {
         Create("min=2,max=100,cpu=50%", change: spec => Limited(spec) with

@@ -21,16 +21,27 @@ internal static class AutoscaleRequests
     /// <param name="state">before the spec is stored</param>
     public static IEnumerable<string> Warnings(ServiceSpec spec, StateSnapshot state)
     {
+        var changesCount = state.ServiceNamed(spec.Name) is { } old && state.PolicyOf(old) is not null
+            && state.ReplicasOf(old) != spec.Mode.Replicas;
         if (AutoscaleOptions.Of(spec) is not { } policy)
+        {
+            // Docker's client drops the extension x-swarmnet-autoscale from a Compose file.
+            if (changesCount)
+                yield return $"service {spec.Name} is no longer autoscaled, and its count changes to "
+                    + $"{spec.Mode.Replicas}: the update lacks the label {AutoscaleOptions.Policy.Label}";
             yield break;
+        }
         // The API cannot tell "docker service scale" from a deploy, which must not fail.
-        if (state.ServiceNamed(spec.Name) is { } old && state.PolicyOf(old) is not null
-            && state.ReplicasOf(old) != spec.Mode.Replicas)
+        if (changesCount)
             yield return $"service {spec.Name} is autoscaled, so the requested count of {spec.Mode.Replicas} has no "
                 + $"effect: change min and max in the label {AutoscaleOptions.Policy.Label}, or remove it";
         if (policy.HasQuery && PrometheusSettings.UrlOf(state.Cluster?.Spec) is null)
             yield return "the autoscaling query has no data until an administrator runs swarmnet update "
                 + "--prometheus-url URL";
+        if (policy.Targets.FirstOrDefault(one => one is { Metric: AutoscaleMetric.Cpu, IsPercent: false }) is { } cpu
+            && state.Nodes.Count > 0
+            && state.Nodes.Values.All(node => node.Description.Resources.NanoCpus < cpu.Value * 1e9))
+            yield return "the autoscaling target for cpu is a number of cores that no node has: add % for a percentage";
         var limits = spec.Template.TotalLimits();
         foreach (var target in policy.Targets.Where(one => one.Metric is AutoscaleMetric.Cpu or AutoscaleMetric.Memory))
         {

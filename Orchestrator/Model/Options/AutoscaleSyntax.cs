@@ -66,8 +66,8 @@ public static class AutoscaleSyntax
             .. Enum.GetValues<AutoscaleMetric>()
                 .SelectMany(metric => fields[KeyOf(metric)].Select(value => Target(metric, value))),
         ];
-        // Between 0 and 1, the arrival of requests decides alone.
-        if (targets.IsEmpty && (min, max) != (0, 1))
+        // Between 0 and 1, the arrival of requests decides alone. A fixed count needs no decision.
+        if (targets.IsEmpty && max > Math.Max(min, 1))
             throw Expected("a target, such as cpu=70%, memory=300M, rps=50 or query=100");
         if (targets.Count(target => target.IsQuery) > 1)
             throw Expected("either query or query-value");

@@ -27,6 +27,9 @@ public static class ServiceReadings
             .Where(task => task is { Desired: TaskState.Running, Status.State: TaskState.Running })
             .ToLookup(task => task.Slot);
         var ready = slots.Count(slot => slot.Any(task => task.Status.Serves));
+        // Tasks that crash use little, although the load may be the cause.
+        var isCrashing = state.TasksOf(service.Id).Values.Any(task =>
+            task is { Desired: <= TaskState.Running, Status.State: < TaskState.Running, Restart.Failures: > 0 });
         return [.. (AutoscaleOptions.Of(service.Spec)?.Targets ?? []).Select(Read)];
 
         MetricReading Read(MetricTarget target) => target.Metric switch
@@ -68,7 +71,10 @@ public static class ServiceReadings
                 (total, measured) = (total + (load ?? 0), measured + (load is null ? 0 : 1));
                 missing += load is null && lacksSample ? 1 : 0;
             }
-            return new(target, total, measured) { Missing = missing };
+            return new(target, total, measured)
+            {
+                Missing = missing, Problem = isCrashing ? "tasks are restarting after failures" : "",
+            };
         }
 
         // A sample that began before the task was ready includes the work of starting.

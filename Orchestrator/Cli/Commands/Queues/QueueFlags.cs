@@ -32,7 +32,7 @@ internal static class QueueFlags
     {
         var guarantees = new Dictionary<string, GuaranteeDto>(StringComparer.Ordinal);
         Add("--guarantee-cpu", Cpu, SizeSyntax.ParseNanoCpus);
-        Add("--guarantee-memory", Memory, SizeSyntax.ParseBytes);
+        Add("--guarantee-memory", Memory, ParseMemory);
         foreach (var (kind, guarantee) in run.ParseEach("--guarantee-resource", ParseGeneric))
             guarantees[kind] = guarantee;
         var settings = new QueueSettingsDto
@@ -50,6 +50,10 @@ internal static class QueueFlags
                 guarantees[resource] = run.Read(flag, given, text => ParseGuarantee(text, parse));
         }
     }
+
+    private static long ParseMemory(string text) => SizeSyntax.ParseBytes(text) is var bytes and not (> 0 and < 1 << 20)
+        ? bytes
+        : throw new FormatException("expected at least 1M: add a unit, as in 16G, or % for a percentage");
 
     private static int ParseWeight(string text) => text == None ? -1
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var weight)

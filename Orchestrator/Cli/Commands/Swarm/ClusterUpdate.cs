@@ -17,8 +17,9 @@ internal static class ClusterUpdate
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
         await UsageWeightsFlag.RequireSupportAsync(run, ct);
         await run.Api.UpdateSwarmAsync(swarm, ct);
-        run.Error.WriteLine(
-            "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");
+        run.Error.WriteLine(run.IsOn(MemoryEvictionFlag.Name)
+            ? "Cluster updated. Tasks are evicted from nodes under memory pressure."
+            : "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");
         if (run.IsOn("--autolock"))
             await UnlockKeyCommand.PrintAsync(run, ct);
         return ExitCode.Ok;
