@@ -23,7 +23,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
             MemoryPressure.Of(candidate.Node) is null || group.Pressure?.Admits(group, candidate) == true,
         static (_, count) => $"memory pressure on {NodeFilters.Nodes(count)}")
     {
-        Wakes = WakeEvents.NodeLabels,
+        Wakes = WakeEvents.NodeLabels | WakeEvents.TaskPlaced, // a placement may fill the last other node
         Detail = static (_, candidate) => new RefusalDetail(
             $"the node is under memory pressure: {MemoryPressure.Of(candidate.Node)}",
             "free memory on the node, or lower its --min-free-memory"),

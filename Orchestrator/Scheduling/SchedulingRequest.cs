@@ -18,7 +18,7 @@ internal sealed class SchedulingRequest
     public SchedulingRequest(ServiceId service, ulong revision, ServiceSpec spec, StateSnapshot state)
     {
         (Service, Revision, Spec) = (service, revision, spec);
-        var current = state.Service(service)?.Spec ?? spec;
+        var current = state.Service(service) is { } stored ? state.ScaledSpecOf(stored) : spec;
         _reserved = spec.Template.TotalReservations() ?? Nothing;
         Generic = [.. _reserved.Generic.Where(resource => resource.Count != 0)];
         var constraints = ParsedConstraints.Of(spec);

@@ -273,6 +273,7 @@ internal sealed class SchedulingRun(
         var group = new SpecialNodes(request, _table, _neighbours, networks).Read(state, now);
         foreach (var (_, node) in _neighbours.Placed.Of(request.Service))
             group.AddTasks(_table[node].Node.Key, 1);
+        _preemptions.AddClaimsTo(group);
         return group;
     }
 

@@ -122,8 +122,14 @@ internal sealed class SpecialNodes
     {
         var grant = Grants.Choose(this, candidate.Node, left, skipped: 0, _dependencies.Choose(candidate));
         Occupy(candidate, grant);
-        foreach (var node in _affinities.Place(candidate))
-            Know(_table[node]);
+        AddToAffinities(candidate);
+    }
+
+    /// <summary>Counts an earlier claim of the service, whose resources are in the node's usage already.</summary>
+    public void AddClaim(Candidate candidate)
+    {
+        Know(candidate).AddTasks(1);
+        AddToAffinities(candidate);
     }
 
     public int TasksOn(Candidate candidate) => candidate.TasksIn(_group);
@@ -170,6 +176,12 @@ internal sealed class SpecialNodes
             rank.Unmet + unmet,
             spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0,
             rank with { Unmet = 0 });
+    }
+
+    private void AddToAffinities(Candidate candidate)
+    {
+        foreach (var node in _affinities.Place(candidate))
+            Know(_table[node]);
     }
 
     private void Occupy(Candidate candidate, TaskGrant? grant)

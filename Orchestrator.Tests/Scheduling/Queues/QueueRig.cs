@@ -35,7 +35,7 @@ internal sealed class QueueRig
     /// <summary>Called with the states before and after each transaction of the scheduler.</summary>
     public Action<StateSnapshot, StateSnapshot> Scheduled { get; set; } = (_, _) => { };
 
-    private ReconcileContext Context => new(State, Plane.Now, Plane.Ids);
+    private ReconcileContext Context => new(State, Plane.Now, Plane.Ids) { Usage = Plane.Usage };
 
     /// <param name="settings">as in the scheduling stories</param>
     public void SetNode(string name, string settings)

@@ -22,6 +22,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly NodeOccupants _occupants = new(state);
     private readonly List<Preempted> _made = [];
     private readonly HashSet<(Candidate Candidate, ServiceId Service)> _kept = [];
+    private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
     private int _claims;
 
     public IReadOnlyList<Preempted> Made => _made;
@@ -147,12 +148,27 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _occupants.MarkLeaving(node, plan.Victims, eviction);
         }
         // Until it is there nobody of lower priority gets that room.
-        who.Group.Claim(plan.Candidate, plan.Left);
+        Claim(who, plan.Candidate, plan.Left);
         Keep(plan.Candidate, who.Needed);
-        table.Journal.Add(plan.Candidate.Index);
         foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.LeavesSoon(state, now)))
             if (now - leaving.Overdue(state, now) is var deadline && (Deadline is null || deadline < Deadline))
                 Deadline = deadline;
+    }
+
+    /// <inheritdoc cref="SpecialNodes.Claim"/>
+    public void Claim(Preemptor who, Candidate candidate, NodeUsage left)
+    {
+        who.Group.Claim(candidate, left);
+        table.Journal.Add(candidate.Index);
+        if (who.HasQueue && !_claimed.TryAdd(who.Group.Request.Service, [candidate]))
+            _claimed[who.Group.Request.Service].Add(candidate);
+    }
+
+    /// <summary>Queues serve a group in slices, and each slice must respect the claims of those before it.</summary>
+    public void AddClaimsTo(SpecialNodes group)
+    {
+        if (_claimed.TryGetValue(group.Request.Service, out var nodes))
+            nodes.ForEach(group.AddClaim);
     }
 
     private static string Waiting(RoomPlan plan)

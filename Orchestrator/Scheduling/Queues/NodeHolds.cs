@@ -69,8 +69,7 @@ internal sealed class NodeHolds
             return null;
         var left = WithoutJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, left, skipped: 0, shared: []);
-        claimant.Group.Claim(node, left);
-        _run.Table.Journal.Add(node.Index);
+        _run.Preemptions.Claim(claimant.Who, node, left);
         _claimed.Add((node, claimant.Group.Request.Spec, grant));
         _holders.Add(space, task.Id);
         var hold = new Nomination { Node = node.Node.Id, At = former?.At ?? _run.Now, IsHold = true };

@@ -78,6 +78,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
                 run.WakeAt(run.Now + SearchPeriod);
             return false;
         }
+        if (!plan.Victims.IsEmpty && AwaitsPredecessor(task))
+            return false;
         // The victim's status must not name another namespace.
         var right = floor > 0 ? "fair share" : "guarantee";
         Claim(claimant, plan, task, $"preempted: another queue reclaimed its {right}");
@@ -89,6 +91,15 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <summary>A move that only improves the spread is not worth another queue's task.</summary>
     private bool IsRebalanced(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
         is { Eviction: { Gentle: true, Drains: false }, Desired: <= TaskState.Complete };
+
+    /// <summary>
+    /// The task that it replaces is stopping. The search misses that node while the old task blocks it with a host
+    /// port, a replica limit or an anti-affinity, or if it is not among the nodes that are searched.
+    /// </summary>
+    private bool AwaitsPredecessor(ServiceTask task) => task.Restart is { } restart
+        && state.Task(restart.Replaces) is { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old
+        && old.Status.State.HoldsResources() && state.Node(node)?.TakesTasks == true
+        && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now));
 
     /// <returns>the number of tasks that got a claim</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)

@@ -18,6 +18,7 @@ internal sealed class RebalancingRun
     private readonly UsageSnapshot? _usage;
     private readonly CandidateTable _table;
     private readonly NodePools _pools;
+    private readonly HashSet<NodeId> _nominated;
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
     private StateSnapshot _state;
     private Neighbours _neighbours;
@@ -28,6 +29,8 @@ internal sealed class RebalancingRun
         (_state, _now, _scope, _usage) = (state, now, scope, usage);
         _table = new CandidateTable(state, usage);
         _pools = new NodePools(_table);
+        _nominated = [.. state.Unscoped.UnplacedTasks.Where(task => task.Nomination is not null)
+            .Select(task => task.Nomination!.Node)];
         _neighbours = new Neighbours(state, _table);
         _networks = new RunNetworks(state, new TaskAddresses(state));
     }
@@ -157,7 +160,10 @@ internal sealed class RebalancingRun
                 byLoad: request.Demand is null ? null : ByLoad);
         }
         Refresh(source);
-        return why is null ? null : new Found(target!, grant, why, load, dependsOnLoad);
+        // The free capacity of a nominated node is set aside, so the replacement might return to its source.
+        return why is null || _nominated.Contains(target!.Node.Id)
+            ? null
+            : new Found(target, grant, why, load, dependsOnLoad);
 
         string? ByLoad()
         {
