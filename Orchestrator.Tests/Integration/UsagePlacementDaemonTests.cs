@@ -22,7 +22,8 @@ internal sealed class UsagePlacementDaemonTests
 
         await Eventually.Get("samples of the task and of both nodes", () => manager.Api.ReadAsync("/swarmnet/v1/explain/services/busy"),
             told => (double?)told["Next"]!["TaskUsage"]?["Cpus"] > 0.02
-                && told["Next"]!["Best"]!.AsArray().Count(node => !(bool)node!["Score"]!["Load"]!["Estimated"]!) == 2);
+                && told["Next"]!["Best"]!.AsArray().Count(node => !(bool)node!["Score"]!["Load"]!["Estimated"]!) == 2,
+            TimeSpan.FromMinutes(1));
         TestContext.Out.WriteLine(await RunAsync("explain", "service", "busy"));
         TestContext.Out.WriteLine(await Eventually.Get("a move, once the task has run for a minute", () => RunAsync("rebalance"),
             table => table.Contains("the load of host1", StringComparison.Ordinal), TimeSpan.FromMinutes(3)));

@@ -3,6 +3,7 @@ using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
 using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Explaining;
+using Orchestrator.Scheduling.Loads;
 using Orchestrator.Store;
 using Orchestrator.Tests.Benchmarks;
 using Orchestrator.Tests.Builders;
@@ -81,6 +82,18 @@ public sealed class UsagePlacementProperties
         double Hottest(SchedulingStrategy strategy) => Enumerable.Range(1, 2)
             .Average(seed => SkewedWorkload.Run(strategy, nodes: 200, seconds: 300, seed).HottestPercent);
         Assert.That(Hottest(SchedulingStrategy.Usage), Is.LessThanOrEqualTo(0.75 * Hottest(SchedulingStrategy.Spread)));
+    }
+
+    [TestCase(1, 1, 1)]
+    [TestCase(0, 1.5, 1.5)]
+    [TestCase(0, 3, 2)]
+    [TestCase(0, 10, 5)]
+    public void An_unknown_task_counts_as_the_mean_plus_a_deviation_up_to_a_sixteenth_of_a_node(
+        double first, double second, double expected)
+    {
+        var typical = new Dictionary<ServiceId, UsageRates> { [new("a")] = new(first, 0, 0, 0), [new("b")] = new(second, 0, 0, 0) };
+        var demands = new TaskDemands(typical, new(32 * LoadVector.Core, 0, 0, 0));
+        Assert.That(demands.Assumed(reserved: null).Cpu, Is.EqualTo(expected * LoadVector.Core).Within(1));
     }
 
     [Test]

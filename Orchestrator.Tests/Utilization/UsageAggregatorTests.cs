@@ -86,12 +86,23 @@ internal sealed class UsageAggregatorTests
     [Test]
     public void Typical_usage_is_the_mean_of_the_tasks_and_outlives_them_but_not_the_service()
     {
+        _plane.Advance(TimeSpan.FromMinutes(1));
         Add(A, new() { Tasks = [SampleOn(A, 1)] });
         Add(B, new() { Tasks = [SampleOn(B, 3)] });
         Assert.That(After(5).Typical[_web].Cpu, Is.EqualTo(2));
         Assert.That(After(24 * 3600).Typical[_web].Cpu, Is.EqualTo(2));
         _plane.Apply(Change.Delete(_plane.State.Service(_web)!));
         Assert.That(After(5).Typical, Is.Empty);
+    }
+
+    [Test]
+    public void A_new_service_has_no_typical_usage_while_its_tasks_are_starting()
+    {
+        Add(A, new() { Tasks = [SampleOn(A, 0)] });
+        Assert.That(After(5).Typical, Is.Empty);
+        _plane.Advance(TimeSpan.FromMinutes(1));
+        Add(A, new() { Tasks = [SampleOn(A, 4)] });
+        Assert.That(After(5).Typical[_web].Cpu, Is.EqualTo(4));
     }
 
     [Test]

@@ -9,6 +9,9 @@ internal sealed class TypicalUsage
 {
     private static readonly TimeSpan Smoothing = TimeSpan.FromMinutes(5);
 
+    /// <summary>Earlier samples of a task would make a large new service look small.</summary>
+    private static readonly TimeSpan StartUp = TimeSpan.FromSeconds(10);
+
     /// <summary>For a service without tasks, such as one that is scaled to zero or a nightly job.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromDays(2);
 
@@ -20,14 +23,22 @@ internal sealed class TypicalUsage
 
     /// <param name="period">the time that the reports stand for</param>
     /// <param name="now">monotonic</param>
-    public void Update(IEnumerable<UsageReport> reports, StateSnapshot state, TimeSpan period, TimeSpan now)
+    public void Update(IEnumerable<NodeSample> samples, StateSnapshot state, TimeSpan period, TimeSpan now)
     {
         var sums = new Dictionary<ServiceId, Sum>();
-        foreach (var report in reports)
-            foreach (var task in report.Tasks)
-                CollectionsMarshal.GetValueRefOrAddDefault(sums, task.ServiceId, out _).Add(task.Rates);
+        foreach (var sample in samples)
+            foreach (var task in sample.Report.Tasks)
+            {
+                ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(sums, task.ServiceId, out var isListed);
+                if (!isListed)
+                    sum.IsFirst = !_averages.ContainsKey(task.ServiceId);
+                if (!sum.IsFirst || !IsStarting(state.Task(task.TaskId), sample.At))
+                    sum.Add(task.Rates);
+            }
         foreach (var (service, sum) in sums)
         {
+            if (sum.IsEmpty)
+                continue;
             // A plain mean at first, so that the start of a service does not dominate for minutes.
             var old = _averages.GetValueOrDefault(service) ?? new Average(UsageRates.Zero, TimeSpan.Zero, now);
             var covered = old.Covered + period < Smoothing ? old.Covered + period : Smoothing;
@@ -39,6 +50,10 @@ internal sealed class TypicalUsage
         Current = _averages.ToDictionary(pair => pair.Key, pair => pair.Value.Rates);
     }
 
+    private static bool IsStarting(ServiceTask? task, DateTimeOffset at) =>
+        task is { Status.State: <= TaskState.Running } && (task.Status.State < TaskState.Running
+            || (task.RunningSince is { } since && (at - since).Duration() < StartUp));
+
     private sealed record Average(UsageRates Rates, TimeSpan Covered, TimeSpan At);
 
     private struct Sum
@@ -48,6 +63,11 @@ internal sealed class TypicalUsage
         private double _in;
         private double _out;
         private int _count;
+
+        /// <summary>The service has no average yet. Only then is it worth looking up each task.</summary>
+        public bool IsFirst { get; set; }
+
+        public readonly bool IsEmpty => _count == 0;
 
         public void Add(UsageRates rates)
         {

@@ -42,7 +42,7 @@ public sealed class UsageAggregator
                 _nodes.Remove(node);
         if (!(elapsed - _typicalAt < Period))
         {
-            _typical.Update(_nodes.Values.Select(entry => entry.Sample.Report), state, Period, elapsed);
+            _typical.Update(_nodes.Values.Select(entry => entry.Sample), state, Period, elapsed);
             _typicalAt = elapsed;
         }
         return new UsageSnapshot

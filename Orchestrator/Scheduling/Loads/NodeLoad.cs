@@ -51,11 +51,11 @@ internal sealed class NodeLoad
 
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
 
-    /// <summary>By the lower of the prediction and the latest sample, so that a spike moves no task away.</summary>
-    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.Below);
+    /// <summary>By the lower of the prediction and the latest sample: a spike or a guess moves no task away.</summary>
+    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.Below - Reading.Guessed);
 
     /// <inheritdoc cref="LowScoreWith"/>
-    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.Below);
+    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.Below - Reading.Guessed);
 
     /// <summary>By the higher of the prediction and the latest sample.</summary>
     public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Reading.Above);

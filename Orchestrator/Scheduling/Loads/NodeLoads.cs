@@ -20,10 +20,9 @@ internal sealed class NodeLoads(CandidateTable table)
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containers;
-    private TaskDemands _demands = new(UsageSnapshot.Empty.Typical);
+    private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
     private (double Cpu, double Memory, long Network)? _background;
     private LoadVector _smallest;
-    private Func<ServiceTask, LoadVector>? _expect;
 
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>
     public bool IsActive { get; private set; }
@@ -55,7 +54,7 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    public TaskDemand DemandOf(SchedulingRequest request) => _demands.Of(request, _smallest);
+    public TaskDemand DemandOf(SchedulingRequest request) => _demands.Of(request);
 
     public LoadVector ExpectedOf(ServiceTask task) =>
         _demands.Measured(task.ServiceId) ?? _demands.Assumed(_state.SpecOf(task).Template);
@@ -70,14 +69,14 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
         var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _read), weights != _weights);
-        var affectsAll = FollowDemands();
-        (_read, _weights) = (_usage, weights);
         if (hasNewWeights || Changes.Count > 4 * table.Count)
         {
             Changes.Clear();
             Epoch++;
         }
         var changed = FollowNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
+        var affectsAll = FollowDemands(hasNewNodes);
+        (_read, _weights) = (_usage, weights);
         var hasNewBackground = isNewSnapshot || hasNewNodes;
         if (hasNewBackground)
             _background = null;
@@ -92,14 +91,17 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    /// <returns>whether the usual usage of services or the standalone containers have changed</returns>
-    private bool FollowDemands()
+    /// <returns>whether the estimates for tasks or the standalone containers have changed</returns>
+    private bool FollowDemands(bool hasNewNodes)
     {
-        var hasNewTypical = !ReferenceEquals(_usage.Typical, _read?.Typical);
-        if (hasNewTypical)
-            _demands = new TaskDemands(_usage.Typical);
+        var smallest = hasNewNodes
+            ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
+            : _smallest;
+        var hasNewDemands = smallest != _smallest || !ReferenceEquals(_usage.Typical, _read?.Typical);
+        if (hasNewDemands)
+            (_smallest, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
         if (ReferenceEquals(_state.Standalones, _standalones))
-            return hasNewTypical;
+            return hasNewDemands;
         _standalones = _state.Standalones;
         _containers = _standalones.IsEmpty
             ? null
@@ -127,15 +129,13 @@ internal sealed class NodeLoads(CandidateTable table)
             changed[node.Index] = load.Reading.Follow(sample, tasks);
             hasNewNodes |= isNew;
         }
-        if (hasNewNodes)
-            _smallest = table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b));
         return changed;
     }
 
     private LoadVector Predict(Candidate node)
     {
         var reading = node.Load!.Reading;
-        var used = reading.Predict(_demands, _expect ??= ExpectedOf);
+        var used = reading.Predict(_demands, _state);
         if (reading.Sample is null)
             used += BackgroundOf(node.Load.Capacity);
         if (_containers is null)

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Orchestrator.Model;
 using Orchestrator.Primitives.Collections;
+using Orchestrator.Store;
 using Orchestrator.Utilization;
 
 namespace Orchestrator.Scheduling.Loads;
@@ -10,7 +11,7 @@ namespace Orchestrator.Scheduling.Loads;
 internal sealed class NodeReading
 {
     /// <summary>A task that has run for less may still be ramping up, and a smoothed value lags behind it.</summary>
-    public static readonly TimeSpan WarmUp = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
 
     /// <summary>The tasks that the sample does not fully reflect, in the order of their ids.</summary>
     private readonly List<NewTask> _newTasks = [];
@@ -18,6 +19,9 @@ internal sealed class NodeReading
     private SortedMap<ServiceTask>? _tasks;
     private NodeSample? _given;
     private int _warmTasks;
+
+    /// <summary>In ticks: a task that has run since then is fully in the sample.</summary>
+    private long _warmSince = long.MinValue;
     private LoadVector _measured;
     private LoadVector? _background;
 
@@ -34,9 +38,10 @@ internal sealed class NodeReading
     /// <summary>How far the prediction or the latest sample lies above the usage that counts.</summary>
     public LoadVector Above { get; private set; }
 
-    /// <summary>Older leaders did not record <see cref="ServiceTask.RunningSince"/>.</summary>
-    public static bool HasRunSince(ServiceTask task, DateTimeOffset time) =>
-        task.Status.State == TaskState.Running && (task.RunningSince ?? task.Status.Timestamp) <= time;
+    /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
+    public LoadVector Guessed { get; private set; }
+
+    public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
 
     /// <returns>whether anything has changed</returns>
     public bool Follow(NodeSample? sample, SortedMap<ServiceTask> tasks)
@@ -44,18 +49,20 @@ internal sealed class NodeReading
         var isNewSample = !ReferenceEquals(sample, _given);
         if (!isNewSample && ReferenceEquals(tasks, _tasks))
             return false;
-        var before = Sample;
-        (_given, Sample) = (sample, sample?.Predicted is null ? null : sample);
+        var before = _warmSince;
         if (isNewSample)
-            _background = null;
+        {
+            (_given, Sample, _background) = (sample, sample?.Predicted is null ? null : sample, null);
+            _warmSince = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
+        }
         // Under a later sample, warm tasks stay warm.
-        var isFollowed = _tasks is not null && (before is null || Sample?.At >= before.At)
-            && TryFollow(_tasks, tasks, isNewSample);
+        var isFollowed = _tasks is not null && _warmSince >= before
+            && (ReferenceEquals(_tasks, tasks) || TryFollow(_tasks, tasks, isNewSample));
         _tasks = tasks;
         if (!isFollowed)
             Scan(tasks);
         else if (isNewSample)
-            _warmTasks += _newTasks.RemoveAll(one => IsWarm(one.Task));
+            RemoveWarmTasks();
         else
             return true;
         Read(tasks);
@@ -64,19 +71,42 @@ internal sealed class NodeReading
 
     /// <summary>The host's usage, without ended tasks, and with the expected usage of new ones.</summary>
     /// <param name="demands">the estimates of the present snapshot; a task's estimate is kept until they change</param>
-    public LoadVector Predict(TaskDemands demands, Func<ServiceTask, LoadVector> expect)
+    public LoadVector Predict(TaskDemands demands, StateSnapshot state)
     {
-        var used = _measured;
+        var (used, guessed) = (_measured, default(LoadVector));
         foreach (ref var one in CollectionsMarshal.AsSpan(_newTasks))
         {
             if (one.Demands != demands)
-                (one.Demands, one.Expected) = (demands, expect(one.Task));
-            used += one.Expected - one.Sampled;
+            {
+                var measured = demands.Measured(one.Service);
+                (one.Demands, one.IsMeasured) = (demands, measured is not null);
+                one.Expected = measured ?? demands.Assumed(one.Template ??= state.SpecOf(one.Task).Template);
+            }
+            var missing = one.Expected - one.Sampled;
+            used += missing;
+            if (!one.IsMeasured)
+                guessed += missing;
         }
+        Guessed = Sample is null ? default : guessed;
         return used;
     }
 
-    private bool IsWarm(ServiceTask task) => Sample is not null && HasRunSince(task, Sample.At - WarmUp);
+    /// <summary>In ticks. Older leaders did not record <see cref="ServiceTask.RunningSince"/>.</summary>
+    private static long StartOf(ServiceTask task) =>
+        task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
+
+    private bool IsWarm(ServiceTask task) => StartOf(task) <= _warmSince;
+
+    private void RemoveWarmTasks()
+    {
+        var newTasks = CollectionsMarshal.AsSpan(_newTasks);
+        var kept = 0;
+        for (var at = 0; at < newTasks.Length; at++)
+            if (newTasks[at].Start > _warmSince && kept++ != at)
+                newTasks[kept - 1] = newTasks[at];
+        _warmTasks += newTasks.Length - kept;
+        CollectionsMarshal.SetCount(_newTasks, kept);
+    }
 
     /// <returns>false unless new tasks have only been added or made progress</returns>
     private bool TryFollow(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
@@ -87,9 +117,9 @@ internal sealed class NodeReading
                 return false;
             var at = IndexOfNew(id);
             if (at >= 0)
-                CollectionsMarshal.AsSpan(_newTasks)[at].Task = task;
+                CollectionsMarshal.AsSpan(_newTasks)[at].Start = StartOf(task);
             else if (old is null && (isNewSample || task.Status.State == TaskState.Assigned))
-                _newTasks.Insert(~at, new NewTask { Id = id, Task = task });
+                _newTasks.Insert(~at, new NewTask(id, task));
             else
                 return false;
         }
@@ -104,7 +134,7 @@ internal sealed class NodeReading
             if (IsWarm(task))
                 _warmTasks++;
             else if (task.Status.State.HoldsResources())
-                _newTasks.Add(new NewTask { Id = id, Task = task });
+                _newTasks.Add(new NewTask(id, task));
     }
 
     private void Read(SortedMap<ServiceTask> tasks)
@@ -131,16 +161,20 @@ internal sealed class NodeReading
     private int ReadNewTasks()
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
-        var sampled = 0;
+        var (rows, sampled) = (Sample!.Report.Tasks, 0);
+        // A node usually lists its tasks in the same order each time, which saves reading the other rows.
         foreach (ref var one in newTasks)
-            one.Sampled = default;
-        if (!newTasks.IsEmpty)
-            foreach (var one in Sample!.Report.Tasks)
-                if (IndexOfNew(one.TaskId.Value) is var at and >= 0)
-                {
-                    newTasks[at].Sampled = LoadVector.Of(one.Rates);
-                    sampled++;
-                }
+        {
+            one.Row = (uint)one.Row < rows.Length && rows[one.Row].TaskId.Value == one.Id ? one.Row : -1;
+            one.Sampled = one.Row < 0 ? default : LoadVector.Of(rows[one.Row].Rates);
+            sampled += one.Row < 0 ? 0 : 1;
+        }
+        for (var row = 0; row < rows.Length && sampled < newTasks.Length; row++)
+            if (IndexOfNew(rows[row].TaskId.Value) is var at and >= 0 && newTasks[at].Row < 0)
+            {
+                (newTasks[at].Row, newTasks[at].Sampled) = (row, LoadVector.Of(rows[row].Rates));
+                sampled++;
+            }
         return sampled;
     }
 
@@ -160,10 +194,18 @@ internal sealed class NodeReading
         return ~low;
     }
 
-    private struct NewTask
+    /// <summary>It copies what each sample needs from the task, because reading that would miss the cache.</summary>
+    private struct NewTask(string id, ServiceTask task)
     {
-        public string Id;
-        public ServiceTask Task;
+        public readonly string Id = id;
+        public readonly ServiceTask Task = task;
+        public readonly ServiceId Service = task.ServiceId;
+        public long Start = StartOf(task);
+
+        /// <summary>Its index in the report, or -1.</summary>
+        public int Row = -1;
+        public bool IsMeasured;
+        public TaskTemplate? Template;
         public LoadVector Sampled;
         public LoadVector Expected;
         public TaskDemands? Demands;

@@ -16,7 +16,8 @@ internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsM
 }
 
 /// <summary>Estimates the usage of tasks that have no samples of their own yet.</summary>
-internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typical)
+/// <param name="smallest">the lowest capacity of any node, for each resource</param>
+internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typical, LoadVector smallest)
 {
     private const long MiB = 1 << 20;
 
@@ -28,12 +29,12 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
 
     private static readonly LoadVector Default = new(LoadVector.Core / 10, 128 * MiB, 0, 0);
 
-    private LoadVector? _average;
+    private LoadVector? _unknown;
 
     public LoadVector? Measured(ServiceId service) =>
         typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
 
-    /// <summary>For a service without samples: its reservation, else an average task within its limits.</summary>
+    /// <summary>For a service without samples: its reservation, else a rather large task within its limits.</summary>
     public LoadVector Assumed(TaskTemplate template)
     {
         var (assumed, limits) = (Assumed(template.TotalReservations()), template.TotalLimits());
@@ -46,16 +47,15 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
 
     public LoadVector Assumed(NodeResources? reserved)
     {
-        var average = _average ??= Average();
-        return average with
+        var unknown = _unknown ??= Unknown();
+        return unknown with
         {
-            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : average.Cpu,
-            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : average.Memory,
+            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : unknown.Cpu,
+            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : unknown.Memory,
         };
     }
 
-    /// <param name="smallest">the lowest capacity of any node, for each resource</param>
-    public TaskDemand Of(SchedulingRequest request, LoadVector smallest)
+    public TaskDemand Of(SchedulingRequest request)
     {
         var measured = Measured(request.Service);
         var expected = measured ?? Assumed(request.Spec.Template);
@@ -68,13 +68,36 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
     private static long Round(long value, long capacity) =>
         value <= capacity / Negligible ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
 
-    private LoadVector Average()
+    /// <summary>
+    /// The mean of all services plus one standard deviation. With the mean alone, a cool node collects many unknown
+    /// tasks, and some such node gets several large ones. The margin is bounded, or one huge service would make the
+    /// guesses outweigh the measured loads.
+    /// </summary>
+    private LoadVector Unknown()
     {
-        var (sum, count) = (default(LoadVector), typical.Count);
+        if (typical.Count == 0)
+            return Default;
+        var (cpu, memory, received, sent) = (default(Moments), default(Moments), default(Moments), default(Moments));
         foreach (var rates in typical.Values)
-            sum += LoadVector.Of(rates);
-        return count == 0
-            ? Default
-            : new LoadVector(sum.Cpu / count, sum.Memory / count, sum.In / count, sum.Out / count).AtLeast(Default);
+        {
+            var one = LoadVector.Of(rates);
+            (cpu, memory) = (cpu.With(one.Cpu), memory.With(one.Memory));
+            (received, sent) = (received.With(one.In), sent.With(one.Out));
+        }
+        return Default.AtLeast(new(
+            Guess(cpu, smallest.Cpu), Guess(memory, smallest.Memory),
+            Guess(received, smallest.In), Guess(sent, smallest.Out)));
+    }
+
+    private long Guess(Moments moments, long capacity)
+    {
+        var mean = (double)moments.Sum / typical.Count;
+        var deviation = Math.Sqrt(Math.Max(0, ((double)moments.Squares / typical.Count) - (mean * mean)));
+        return (long)Math.Max(mean, Math.Min(mean + deviation, capacity / Negligible));
+    }
+
+    private readonly record struct Moments(Int128 Sum, Int128 Squares)
+    {
+        public Moments With(long value) => new(Sum + value, Squares + Math.BigMul(value, value));
     }
 }

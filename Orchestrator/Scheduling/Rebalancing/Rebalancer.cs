@@ -18,7 +18,7 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
     public IReadOnlySet<NodeId>? LoadSources { get; init; }
 
     /// <summary>How long a task must have run before it is moved off a hot node.</summary>
-    public TimeSpan MinAge { get; init; } = NodeReading.WarmUp;
+    public TimeSpan MinAge { get; init; } = TimeSpan.FromMinutes(1);
 }
 
 /// <summary>A running task that had better run elsewhere.</summary>
