@@ -52,7 +52,7 @@ internal sealed class TypicalUsage
 
     private static bool IsStarting(ServiceTask? task, DateTimeOffset at) =>
         task is { Status.State: <= TaskState.Running } && (task.Status.State < TaskState.Running
-            || (task.RunningSince is { } since && (at - since).Duration() < StartUp));
+            || (at - (task.RunningSince ?? task.Status.Timestamp)).Duration() < StartUp);
 
     private sealed record Average(UsageRates Rates, TimeSpan Covered, TimeSpan At);
 
