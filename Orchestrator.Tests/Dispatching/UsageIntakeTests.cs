@@ -32,7 +32,7 @@ internal sealed class UsageIntakeTests
         var fetched = await relay.ReadAsync(ct);
         Assert.That(fetched.Of(task), Is.EqualTo(sample));
         Assert.That(fetched.Nodes[node.NodeId].Predicted, Is.EqualTo(sample.Rates));
-        Assert.That(fetched.RequestsOf(task.ServiceId), Is.EqualTo(new RequestRate(7, 0, true)));
+        Assert.That(fetched.RequestsOf(task.ServiceId), Is.EqualTo(new ServiceRequests(7, 0, true)));
         Assert.That(await relay.ReadAsync(ct), Is.SameAs(fetched));
         time.Advance(fetched.Period);
         Assert.That(await relay.ReadAsync(ct), Is.Not.SameAs(fetched));

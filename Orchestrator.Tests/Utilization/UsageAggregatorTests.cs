@@ -74,13 +74,13 @@ internal sealed class UsageAggregatorTests
         var report = new UsageReport { Requests = [new() { ServiceId = _web, PerSecond = 5, InFlight = 1 }] };
         Assert.That(After(0).HasAllRequests, Is.False);
         Add(A, report);
-        Assert.That(After(1).RequestsOf(_web), Is.EqualTo(new RequestRate(5, 1, false)));
+        Assert.That(After(1).RequestsOf(_web), Is.EqualTo(new ServiceRequests(5, 1, false)));
         Add(B, report);
-        Assert.That(After(1).RequestsOf(_web), Is.EqualTo(new RequestRate(10, 2, true)));
+        Assert.That(After(1).RequestsOf(_web), Is.EqualTo(new ServiceRequests(10, 2, true)));
         Add(B, new() { LacksRequests = true });
         Assert.That(After(1).HasAllRequests, Is.False);
         _plane.SetNodeState("b", NodeState.Down);
-        Assert.That(After(1).RequestsOf(_web), Is.EqualTo(new RequestRate(5, 1, true)));
+        Assert.That(After(1).RequestsOf(_web), Is.EqualTo(new ServiceRequests(5, 1, true)));
     }
 
     [Test]

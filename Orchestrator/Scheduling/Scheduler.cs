@@ -77,7 +77,7 @@ public sealed class Scheduler
         _waiting = [];
         var queues = QueueShares.AreEnabled(state) ? new QueueRun(state, run, tasks, groups, _waiting) : null;
         if (queues is not null)
-            happened |= WakeEvents.Queues; // claims are made anew in each decision
+            happened |= WakeEvents.Queues; // each decision repeats the claims
         if (former.Count > 0)
             groups.RemoveAll(group => GoesOnWaiting(group, tasks, former, happened));
         PackLargestFirst(groups, _table);

@@ -29,7 +29,7 @@ public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
 
 /// <summary>The requests that all proxies have sent to a service.</summary>
 /// <param name="IsComplete">false if a node that may have served requests has not reported them</param>
-public readonly record struct RequestRate(double PerSecond, int InFlight, bool IsComplete);
+public readonly record struct ServiceRequests(double PerSecond, int InFlight, bool IsComplete);
 
 /// <summary>
 /// Current usage as the leader knows it. Immutable, not replicated, and without stale samples: an absent value is
@@ -62,7 +62,7 @@ public sealed record UsageSnapshot
     public TaskSample? Of(ServiceTask task) =>
         task.NodeId is { } node && Nodes.TryGetValue(node, out var sample) ? sample.Of(task.Id) : null;
 
-    public RequestRate RequestsOf(ServiceId service) => Requests.TryGetValue(service, out var sum)
+    public ServiceRequests RequestsOf(ServiceId service) => Requests.TryGetValue(service, out var sum)
         ? new(sum.PerSecond, sum.InFlight, HasAllRequests)
         : new(0, 0, HasAllRequests);
 }

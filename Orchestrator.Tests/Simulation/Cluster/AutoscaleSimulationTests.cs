@@ -79,7 +79,7 @@ public sealed class AutoscaleSimulationTests
         var (labels, label) = (service.Spec.Labels, AutoscaleOptions.Policy.Label);
         var spec = state.ScaledSpecOf(service) with
         {
-            Labels = labels.ContainsKey(label)
+            Labels = AutoscaleOptions.Policy.IsSet(service.Spec)
                 ? labels.Remove(label)
                 : labels.Add(label, $"min=1,max={cluster.Hosts.Length},cpu=50%,down-window={Window.TotalSeconds}s"),
         };

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives.Collections;
 using Orchestrator.Store;
 
 namespace Orchestrator.Utilization.Recording;
@@ -23,7 +24,7 @@ internal sealed class ServiceTrack(ServiceId id)
 
     // The task maps as last counted, compared by reference.
     private object? _tasks;
-    private IReadOnlyDictionary<string, ServiceTask>? _failures;
+    private SortedMap<ServiceTask>? _failures;
     private int _running;
     private int _expected;
 
@@ -38,7 +39,7 @@ internal sealed class ServiceTrack(ServiceId id)
         _sums.MaxMemory = Math.Max(_sums.MaxMemory, task.Memory);
     }
 
-    /// <summary>Ends the sample that the calls of <see cref="Add"/> belong to.</summary>
+    /// <summary>Ends the sample that the calls of <see cref="Add(UsageRates)"/> belong to.</summary>
     /// <param name="since">changes before this time have been recorded</param>
     public void EndSample(
         StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset since, DateTimeOffset now)
