@@ -65,8 +65,8 @@ public sealed class HotNodeTests
         Assert.That(Plan().Moves, Is.Empty);
     }
 
-    [TestCase(59, 22.5)]
-    [TestCase(60, 2.5)]
+    [TestCase(29, 22.5)]
+    [TestCase(30, 2.5)]
     public void A_task_counts_with_its_usual_usage_until_it_has_warmed_up(int seconds, double percent)
     {
         var service = new ServiceId("id-s0");
