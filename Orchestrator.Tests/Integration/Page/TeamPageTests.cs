@@ -62,7 +62,7 @@ internal sealed class TeamPageTests
 
         await Link(page, "host1").ClickAsync();
         await Expect(Heading(page, "host1")).ToBeVisibleAsync();
-        await Expect(page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
+        await Expect(page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Button)).ToHaveTextAsync(["1h", "6h", "24h", "7d", "14d"]);
         await Link(page, "web").ClickAsync();
         await Expect(page.GetByText("1/1")).ToBeVisibleAsync();
         await Expect(Button(page, "Scale")).ToHaveCountAsync(writes ? 1 : 0);
