@@ -11,19 +11,29 @@ public sealed class IdleMemoryTests
     [TestCase(100, 101, 99, false, TestName = "A_daemon_that_stays_quiet_is_left_alone")]
     public void Memory_is_given_back_once_after_a_rush(long before, long now, long collected, bool worthIt) =>
         Assert.That(
-            IdleMemory.IsWorthIt(before * Megabyte, now * Megabyte, collected * Megabyte), Is.EqualTo(worthIt));
+            IdleMemory.IsWorthIt(before * Megabyte, now * Megabyte, collected * Megabyte, heap: 0), Is.EqualTo(worthIt));
+
+    [TestCase(8, true)]
+    [TestCase(500, false)]
+    public void A_large_heap_is_collected_less_often(long heap, bool worthIt) =>
+        Assert.That(IdleMemory.IsWorthIt(10 * Megabyte, 10 * Megabyte, collected: 0, heap * Megabyte), Is.EqualTo(worthIt));
 
     [Test]
-    public void Only_the_code_of_the_binary_is_unmapped()
+    public void Only_read_only_pages_that_equal_the_binary_are_unmapped()
     {
-        string[] maps =
+        const string Binary = "/opt/my tools/swarmnet";
+        string[] smaps =
         [
-            "00400000-00405000 r--p 00000000 fe:00 71                         /opt/my tools/swarmnet",
-            "00405000-01d5e000 r-xp 00005000 fe:00 71                         /opt/my tools/swarmnet",
-            "02f36000-04a24000 rw-p 02b36000 fe:00 71                         /opt/my tools/swarmnet",
-            "7f0000000000-7f0000001000 r-xp 00000000 00:00 0 ",
-            "7f0000002000-7f0000003000 r-xp 00026000 fe:00 12                 /usr/lib/libc.so.6",
+            .. Mapping("1000-2000 r-xp", Binary), .. Mapping("2000-3000 r--p", Binary),
+            .. Mapping("3000-4000 r--p", Binary, anonymous: 4), .. Mapping("4000-5000 r--p", Binary, swap: 4),
+            .. Mapping("5000-6000 rw-p", Binary), .. Mapping("6000-7000 r-xp", ""), .. Mapping("7000-8000 r-xp", "/usr/lib/libc.so.6"),
         ];
-        Assert.That(CodePages.Find(maps, "/opt/my tools/swarmnet"), Is.EqualTo(new[] { ((nuint)0x405000, (nuint)0x1d5e000) }));
+        Assert.That(BinaryPages.Find(smaps, Binary), Is.EqualTo(new[] { ((nuint)0x1000, (nuint)0x2000), ((nuint)0x2000, (nuint)0x3000) }));
+
+        static string[] Mapping(string head, string path, int anonymous = 0, int swap = 0) =>
+        [
+            $"{head} 00000000 fe:00 71             {path}", "Rss:                   4 kB", $"Anonymous:             {anonymous} kB",
+            $"Swap:                  {swap} kB", "SwapPss:               0 kB", "VmFlags: rd ex mr mw me",
+        ];
     }
 }
