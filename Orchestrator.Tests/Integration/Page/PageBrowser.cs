@@ -4,8 +4,8 @@ using Microsoft.Playwright;
 namespace Orchestrator.Tests.Integration.Page;
 
 /// <summary>
-/// The browser that <c>SWARMNET_TEST_BROWSER</c> names, or the machine's Chromium. Its headless shell is not used,
-/// because it has aborted page loads with ERR_NETWORK_CHANGED.
+/// The browser that <c>SWARMNET_TEST_BROWSER</c> names, or the machine's Chromium. Its headless shell is preferred,
+/// because it needs half the CPU time.
 /// </summary>
 internal sealed class PageBrowser : IAsyncDisposable
 {
@@ -21,7 +21,8 @@ internal sealed class PageBrowser : IAsyncDisposable
 
     public static async Task<PageBrowser> StartAsync()
     {
-        var name = Environment.GetEnvironmentVariable("SWARMNET_TEST_BROWSER") is { Length: > 0 } named ? named : "chromium";
+        var name = Environment.GetEnvironmentVariable("SWARMNET_TEST_BROWSER") is { Length: > 0 } named ? named
+            : Programs.Find("chromium-headless-shell") ?? "chromium";
         var program = Programs.Find(name);
         if (program is null)
             Assert.Ignore($"needs {name}");
