@@ -9,7 +9,7 @@ public sealed class ArchitectureTests
     [
         "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Certificates", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
         "Networking", "Orchestration", "Primitives", "Registries", "Runtime", "Security", "Serialization", "Store",
-        "Utilization", "Histories",
+        "Utilization", "Histories", "Plugins", "Discovery",
     ];
 
     private static readonly Dictionary<string, string[]> MayUse = new()
@@ -29,15 +29,17 @@ public sealed class ArchitectureTests
         ["Security"] = ["Model", "Primitives"],
         ["Consensus"] = ["Serialization", "Security", "Primitives"],
         ["Managers"] = ["Store", "Model", "Consensus", "Security", "Serialization", "Primitives"],
-        ["Dispatching"] = ["Utilization", "Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
-        ["Agents"] = ["Runtime", "Networking", "Model", "Security", "Serialization", "Primitives"],
+        ["Dispatching"] = ["Plugins", "Utilization", "Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
+        ["Agents"] = ["Plugins", "Runtime", "Networking", "Model", "Security", "Serialization", "Primitives"],
         ["Certificates"] = ["Allocation", "Store", "Model", "Security", "Primitives"],
         ["Histories"] = ["Utilization", "Store", "Model", "Security", "Serialization", "Primitives"],
-        ["Hooks"] = ["Api", "Store", "Model", "Security", "Primitives"],
+        ["Plugins"] = ["Store", "Model", "Serialization", "Primitives"],
+        ["Discovery"] = ["Plugins", "Model", "Security", "Primitives"],
+        ["Hooks"] = ["Api", "Plugins", "Store", "Model", "Security", "Primitives"],
         ["Api"] =
         [
             "Store", "Model", "Registries", "Consensus", "Security", "Orchestration", "Scheduling", "Allocation", "Serialization",
-            "Primitives", "Utilization",
+            "Primitives", "Utilization", "Plugins",
         ],
         ["Configuration"] = ["Api", "Cli", "Consensus", "Model", "Registries", "Primitives"],
         ["Infrastructure"] = ["Configuration", "Api", "Model", "Security", "Primitives"],

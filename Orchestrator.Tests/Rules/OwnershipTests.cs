@@ -8,7 +8,7 @@ public sealed class OwnershipTests
     private static readonly string[] FileOwners =
     [
         "Consensus", "Agents", "Security", "Hosting", "Configuration", "Infrastructure", "Diagnostics", "NodeMembership", "Runtime",
-        "Networking", "Cli", "Primitives", "Proxy", "Histories",
+        "Networking", "Cli", "Primitives", "Proxy", "Histories", "Plugins", "Discovery",
     ];
 
     private static readonly Dictionary<string, string[]> Owners = new()
@@ -17,7 +17,7 @@ public sealed class OwnershipTests
         ["Environment"] = ["Cli", "Program", "Hosting", "Infrastructure", "Roles", "Runtime", "Networking", "Proxy"],
         ["File"] = FileOwners,
         ["Directory"] = FileOwners,
-        ["Process"] = ["Runtime", "Networking", "Hosting", "Cli"],
+        ["Process"] = ["Runtime", "Networking", "Hosting", "Cli", "Plugins"],
         ["RandomNumberGenerator"] = ["Security", "Roles", "Primitives"],
         ["Assembly"] = ["Hosting", "Serialization", "Program", "Cli"],
     };

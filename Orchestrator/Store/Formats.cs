@@ -58,6 +58,9 @@ public static class Formats
     /// <summary>Autoscaling, placement by usage, evictions under memory pressure, and queues.</summary>
     public const int Usage = 15;
 
+    /// <summary>Plugins, secret drivers, and webhooks for NATS and Slack.</summary>
+    public const int Plugins = 16;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {
