@@ -68,8 +68,10 @@ filters[smoke]=TestCategory=Smoke
 filters[filtered]="FullyQualifiedName~$filter"
 
 run() { # run LANE [WORKERS]: without workers, fixtures run one at a time
+  local isolation=()
+  [[ $tier == sample ]] || isolation=(scripts/isolated.sh) # the other tiers download everything beforehand
   # The NUnit adapter silently drops a filter that selects more tests than its limit, 2000 by default.
-  step "$1" dotnet test Orchestrator.Tests/bin/Release/net10.0/Orchestrator.Tests.dll \
+  step "$1" "${isolation[@]}" dotnet test Orchestrator.Tests/bin/Release/net10.0/Orchestrator.Tests.dll \
     --filter "${filters[$1]}&$eligible" --logger "trx;LogFileName=$1.trx" --logger "console;verbosity=normal" \
     --results-directory $results --blame-hang-timeout $hang_timeout -- NUnit.AssemblySelectLimit=1000000 \
     "NUnit.NumberOfTestWorkers=${2:-0}" "NUnit.TestOutputXml=$PWD/$results/$1"

@@ -98,6 +98,8 @@ public sealed class DockerStreamsLabTests : DockerLab
         await Lab.CrashEngine(1);
         var away = await Failing.Of(() => Engine.InspectAsync(id, default));
         Assert.That(away.Failure, Is.EqualTo(RuntimeFailure.Unavailable));
+        // The lost and the restored connection each report all containers, which absorbs a pending event of one.
+        await WaitForEventAsync(changes, null);
         await Lab.StartEngine(1);
         await WaitForEventAsync(changes, null);
         var dead = (await Engine.ListAsync(default)).Single();

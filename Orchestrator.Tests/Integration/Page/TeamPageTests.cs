@@ -32,6 +32,9 @@ internal sealed class TeamPageTests
         var service = ServiceSpecs.Service("web", 1, "sleep", "6000");
         service["TaskTemplate"]!["ContainerSpec"]!["Env"] = new JsonArray($"HOME={_daemon.Scratch}");
         (await _daemon.Api.PostAsync("/ns/blue/services/create", service)).Succeeded();
+        // The task's network adds addresses to the host, which aborts the browser's requests: let that happen first.
+        await Eventually.Get("a running task", () => _daemon.Api.ReadAsync("/ns/blue/tasks"),
+            tasks => tasks.AsArray().Any(task => (string?)task!["Status"]!["State"] == "running"));
     }
 
     [TearDown]
