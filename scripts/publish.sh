@@ -65,6 +65,8 @@ if [ "$arch" != "$own" ]; then
   chmod +x "$linker"
   other=("-p:CppCompilerAndLinker=$linker" "-p:ObjCopyName=${compilers%gcc}objcopy")
 fi
-dotnet publish Orchestrator -c Release -r "linux-${arch/amd64/x64}" -o $output -v q $managed "${other[@]}"
+# Separate intermediate files let this run beside an ordinary build.
+dotnet publish Orchestrator -c Release -r "linux-${arch/amd64/x64}" -o $output --artifacts-path artifacts/native -v q \
+  $managed "${other[@]}"
 # The next build changes it, and the list of what is inside is made of it.
-cp Orchestrator/obj/project.assets.json "artifacts/assets-$arch.json"
+cp artifacts/native/obj/Orchestrator/project.assets.json "artifacts/assets-$arch.json"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints what is inside a published file, as SPDX 2.3 in JSON: the .NET runtime and every package that was linked in.
 
-usage: sbom.py VERSION ARCH PROGRAM      after a publish, which leaves the list of packages in Orchestrator/obj
+usage: sbom.py VERSION ARCH PROGRAM      after a publish, which leaves the list of packages in artifacts
 """
 import datetime
 import hashlib

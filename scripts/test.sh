@@ -35,9 +35,11 @@ step() { # step NAME COMMAND...: records the output, the time and a failure, for
   printf '%6d s  %s, from %d s: %s\n' $((SECONDS - began)) "$1" "$began" $outcome
 }
 
+require_success() { if grep -qx "$1" $results/failed-steps; then cat "$results/$1.txt"; exit 1; fi; }
+
 required_step() {
   step "$@"
-  if grep -qx "$1" $results/failed-steps; then cat "$results/$1.txt"; exit 1; fi
+  require_success "$1"
 }
 
 # A test belongs to the first lane that has a matching condition, so each runs exactly once.
@@ -96,8 +98,16 @@ install_prerequisites() {
   if ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache tools; fi
 }
 
-build_native() {
-  required_step native-build nice -n 4 scripts/publish.sh # yields to the tests that run beside it
+# Parts of the native build use one core, so it starts first and runs beside other work.
+start_native_build() {
+  command -v gcc >/dev/null || wait "$prerequisites" # publish.sh would need the lock of apt to install it
+  step native-build nice -n 2 scripts/publish.sh &
+  native_build=$!
+}
+
+await_native_build() {
+  wait "$native_build"
+  require_success native-build
   export SWARMNET_BINARY=$PWD/artifacts/swarmnet/swarmnet
 }
 
@@ -120,7 +130,7 @@ run_all() {
   step lint when_idle scripts/lint.sh &
   run_unit & local busy=($!)
   { step released-builds scripts/build-releases.sh; run engines; } & busy+=($!)
-  build_native
+  await_native_build
   wait "${busy[@]}"
   run labs & busy=($!)
   run daemons & busy+=($!)
@@ -178,11 +188,15 @@ report() {
 
 trap wait EXIT # lanes that are still running when a build fails
 echo "building; the output of each step goes to $results"
-if [[ $tier != sample ]]; then step prerequisites install_prerequisites & fi
+if [[ $tier != sample ]]; then
+  step prerequisites install_prerequisites &
+  prerequisites=$!
+  start_native_build
+fi
 required_step build dotnet build Orchestrator.Tests -c Release -v q
-wait
+[[ $tier == sample ]] || wait "$prerequisites"
 if [[ -n $filter ]]; then
-  [[ $tier == sample ]] || build_native
+  [[ $tier == sample ]] || await_native_build
   if filter_needs_releases; then required_step released-builds scripts/build-releases.sh; fi
   run filtered
 elif [[ $tier == sample ]]; then
