@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Networking;
 using Orchestrator.Networking.Traffic;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
@@ -28,6 +29,8 @@ public sealed record AgentContext(
     public TrafficMeter? Traffic { get; init; }
 
     public AccessLogReader? AccessLog { get; init; }
+
+    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 
     /// <summary>Spreads retries; not for secrets.</summary>
     public Chance Chance { get; init; } = new();

@@ -5,6 +5,7 @@ using Orchestrator.Api.Domains;
 using Orchestrator.Api.Logs;
 using Orchestrator.Api.Tasks;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -19,6 +20,8 @@ public sealed record ManagerContext(
     public required ITaskStats Stats { get; init; }
 
     public required INodeStreams Streams { get; init; }
+
+    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 
     /// <summary>Null where no usage is collected.</summary>
     public IUsageSource? Usage { get; init; }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api;
 using Orchestrator.Configuration;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Security.Audit;
@@ -14,6 +15,8 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
 
     /// <summary>Null outside of the daemon.</summary>
     public AuditLog? Audit { get; init; }
+
+    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 
     public IdSource Ids { get; } = IdSource.Secure;
 

@@ -188,6 +188,9 @@ public enum AgentAbilities
 
     /// <summary>Its proxy holds requests for services that are scaled to zero.</summary>
     Activation = 2097152,
+
+    /// <summary>It runs plugins, and reports those that are installed.</summary>
+    Plugins = 4194304,
 }
 
 public enum NodeState

@@ -36,6 +36,7 @@ namespace Orchestrator.Model;
 [Union(30, typeof(BackupPolicy))]
 [Union(31, typeof(BackupRun))]
 [Union(32, typeof(AutoscaleRecord))]
+[Union(33, typeof(PluginRecord))]
 public interface IStoreObject
 {
     /// <summary>Unique in its table, ordinal.</summary>
@@ -86,6 +87,7 @@ public enum Table
     BackupPolicies = 30,
     BackupRuns = 31,
     Autoscalers = 32,
+    Plugins = 33,
 }
 
 /// <summary>System data of an object.</summary>

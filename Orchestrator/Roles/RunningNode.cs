@@ -108,6 +108,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Loggers = context.Logging,
             Network = network,
             Audit = context.Audit,
+            Plugins = context.Plugins,
             Traffic = traffic,
             AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,

@@ -142,13 +142,15 @@ internal static class StoredKinds
     public static readonly StoredKind<AutoscaleRecord> Autoscalers =
         new(Table.Autoscalers, "autoscaler", Formats.Usage) { Events = AutoscaleEvents.Rule };
 
+    public static readonly StoredKind<PluginRecord> Plugins = new(Table.Plugins, "plugin", Formats.Plugins);
+
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
         Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
-        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers,
+        ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins,
     ];
 
     /// <summary>Indexed by table number.</summary>
