@@ -8,6 +8,7 @@ using Orchestrator.Api.Swarm;
 using Orchestrator.Api.Tokens;
 using Orchestrator.Api.Traffic;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Registries;
 using Orchestrator.Security.Access;
@@ -68,6 +69,9 @@ public sealed class ApiContext : IDisposable
     public AuditLog? Audit { get; set; }
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Null outside of the daemon.</summary>
+    internal PluginHost? Plugins { get; set; }
 
     internal EngineDirectory Engines { get; }
 

@@ -20,7 +20,7 @@ internal static class AffectedNodes
             {
                 case Table.AccessSettings when HasOtherApiEndpoint(before.Access, change.Snapshot.Access):
                     return null;
-                case Table.Clusters:
+                case Table.Clusters or Table.Plugins:
                     return null;
                 case Table.Nodes when ManagerAddress(before, key) != ManagerAddress(change.Snapshot, key):
                     return null;

@@ -69,6 +69,7 @@ public sealed record AgentDescription : AgentMessage
 [Union(8, typeof(VolumeRemovalSet))]
 [Union(9, typeof(StreamInvitation))]
 [Union(10, typeof(TaskTokenSet))]
+[Union(11, typeof(PluginSet))]
 public abstract record ManagerMessage;
 
 /// <summary>First frame of a session, and again whenever something in it changes.</summary>

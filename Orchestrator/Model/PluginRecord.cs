@@ -37,7 +37,7 @@ public sealed record PluginRecord : IStoreObject
 
     /// <summary>Workers receive only the plugins that run there, because settings may hold credentials.</summary>
     public bool RunsOn(NodeRole role) =>
-        Serves(role == NodeRole.Manager ? ~ExtensionPoints.Discovery : ExtensionPoints.Logs);
+        Serves(role == NodeRole.Manager ? ~ExtensionPoints.Discovery : ExtensionPoints.Logs | ExtensionPoints.Metrics);
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

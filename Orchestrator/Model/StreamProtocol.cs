@@ -59,6 +59,7 @@ public enum InviteOutcome
 [Union(9, typeof(AccessLogStreamRequest))]
 [Union(10, typeof(VolumeTransferStreamRequest))]
 [Union(11, typeof(ResticStreamRequest))]
+[Union(12, typeof(PluginStreamRequest))]
 public abstract record StreamRequest;
 
 /// <summary>The agent's first frame on a stream.</summary>

@@ -10,6 +10,7 @@ using Orchestrator.Histories;
 using Orchestrator.Infrastructure;
 using Orchestrator.Managers;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Store;
@@ -129,6 +130,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.CreateLogger<KeyRotation>()).RunAsync);
         role._leading.Start("cluster keys", role.Keys.RunAsync);
         role._leading.Start("history copy", ct => role.CopyHistoryAsync(identity, ct));
+        if (context.Plugins is PluginHost plugins)
+            role._leading.Start("plugins", new PluginFollower(plugins, store, role.Proposer, context.Time).RunAsync);
         return role;
     }
 

@@ -8,6 +8,7 @@ using Orchestrator.Model;
 using Orchestrator.Networking;
 using Orchestrator.Networking.HelperProcess;
 using Orchestrator.Networking.Traffic;
+using Orchestrator.Plugins;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
 using Orchestrator.Security;
@@ -32,6 +33,7 @@ internal sealed class RunningNode : IAsyncDisposable
     private readonly NodeNetwork _network;
     private readonly IContainerRuntime _runtime;
     private readonly Agent _agent;
+    private readonly PluginHost? _plugins;
     private volatile StoredNode _state;
     private volatile RunningManager? _manager;
 
@@ -40,6 +42,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         (_state, _identity, _manager) = (node.State, node.Identity, node.Manager);
         (_network, _runtime, _agent) = (network, runtime, agent);
+        _plugins = context.Plugins as PluginHost;
         _loops = new LoopGroup(context, context.Logging.CreateLogger<RunningNode>());
     }
 
@@ -172,6 +175,7 @@ internal sealed class RunningNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _loops.DisposeAsync();
+        _plugins?.Assign([]);
         _agent.Dispose();
         Traffic.Dispose();
         await _runtime.DisposeAsync();

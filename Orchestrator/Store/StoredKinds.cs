@@ -142,7 +142,8 @@ internal static class StoredKinds
     public static readonly StoredKind<AutoscaleRecord> Autoscalers =
         new(Table.Autoscalers, "autoscaler", Formats.Usage) { Events = AutoscaleEvents.Rule };
 
-    public static readonly StoredKind<PluginRecord> Plugins = new(Table.Plugins, "plugin", Formats.Plugins);
+    public static readonly StoredKind<PluginRecord> Plugins =
+        new(Table.Plugins, "plugin", Formats.Plugins) { Events = PluginEvents.Rule };
 
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =

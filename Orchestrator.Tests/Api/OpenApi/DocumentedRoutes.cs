@@ -47,6 +47,7 @@ internal static class DocumentedRoutes
         .. Services(), .. Placement(), .. Volumes(), .. VolumeMoveRoutes.Rows, .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
         .. AccessRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
+        .. PluginRouteRows.Rows,
         .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows, .. BackupRoutes.Rows,
     ];
 

@@ -121,6 +121,7 @@ public sealed class OpenApiTests
             Change.Create(new DomainCertificate { Host = "web", Source = CertificateSource.Internal }),
             Change.Create(InternalAuthority.Create(ApiHost.Now().CreatedAt)),
             Change.Create(new ServiceNameRecord { Id = "name1", Spec = new() { Name = "web", DnsName = "web", Network = new("net1") } }),
+            Change.Create(new PluginRecord { Name = "web", Points = ExtensionPoints.Events, Settings = StringMap.Empty.Add("a", "b") }),
             Change.Create(new ServiceAccount { Id = "account1", Name = "web" }),
             Change.Create(new ClusterNamespace { Name = "web", Queue = new() { Weight = 2 } }),
             Change.Create(new VolumeMove { Id = "web", Volumes = ["web"], Source = node.Id, Phase = VolumeMovePhase.Failed }),

@@ -2,6 +2,7 @@ using Orchestrator.Agents.Backups;
 using Orchestrator.Agents.Images;
 using Orchestrator.Agents.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
@@ -40,6 +41,11 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         {
             await foreach (var batch in log.ReadAsync(query, ct))
                 await FrameStream.WriteFrameAsync(stream, batch, ct);
+        }),
+        PluginStreamRequest query when agent.Plugins is PluginHost host => OutputOnly(async (stream, ct) =>
+        {
+            foreach (var report in host.Inspect(query.Name))
+                await FrameStream.WriteFrameAsync(stream, report, ct);
         }),
         _ => null,
     };

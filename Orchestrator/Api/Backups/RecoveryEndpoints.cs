@@ -7,6 +7,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Domains;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Plugins;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Security.Access;
@@ -42,8 +43,9 @@ internal sealed class RecoveryEndpoints(ApiContext context)
             ? (await BackupDiagnosis.RunAsync(manager, current, http.RequestAborted)).Concat(
                 await DomainDiagnosis.RunAsync(manager, current, current.Services.Values, http.RequestAborted))
             : [];
+        var ofPlugins = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
         IReadOnlyList<FindingDto> findings =
-            [.. Diagnosis.Of(facts).Concat(ofCluster).Concat(ofNodes).Select(FindingMapper.Write)];
+            [.. Diagnosis.Of(facts).Concat(ofCluster).Concat(ofNodes).Concat(ofPlugins).Select(FindingMapper.Write)];
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
     }
 

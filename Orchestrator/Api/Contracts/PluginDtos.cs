@@ -92,7 +92,7 @@ public sealed record PluginUpdateDto
     /// <summary><c>refuse</c> or <c>allow</c>.</summary>
     public string? OnFailure { get; set; }
 
-    /// <summary>Enable the plugin although some nodes that need it lack it or do not respond.</summary>
+    /// <summary>Enable the plugin although some nodes that need it cannot run it.</summary>
     public bool Force { get; set; }
 }
 

@@ -12,7 +12,7 @@ internal sealed class EventFilter(ListFilters filters, bool tasks)
 
     /// <summary>The cluster's event types, and those that only a Docker engine emits.</summary>
     private static readonly string[] Kinds =
-        [.. StoredKinds.WithEvents.Select(kind => kind.Name), "container", "image", "daemon", "plugin"];
+        [.. StoredKinds.WithEvents.Select(kind => kind.Name), "container", "image", "daemon"];
 
     public static readonly string[] Keys = ["type", "event", "scope", "label", .. Kinds];
 

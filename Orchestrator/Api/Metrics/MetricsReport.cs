@@ -26,6 +26,7 @@ internal sealed class MetricsReport : IDisposable
         BackupGauges.AddTo(_gauges, context);
         AutoscaleGauges.AddTo(_gauges, context);
         QueueGauges.AddTo(_gauges, context);
+        PluginGauges.AddTo(_gauges, context);
         _tasks = new TaskGauges(_gauges, context);
         _traffic = new TrafficGauges(_gauges, context);
         _listener = Listen(

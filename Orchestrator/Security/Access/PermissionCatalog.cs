@@ -56,6 +56,7 @@ internal static class PermissionCatalog
             On("node", Update, Delete),
             On("node-role", Update),
             On("placement", Update),
+            On("plugin", Read, Update),
             On("registry-login", Create),
             On("role", Read, Create, Update, Delete),
             On("user", Read, Create, Update, Delete),
