@@ -59,22 +59,24 @@ internal static class PluginUpdateCommands
         await run.Api.RequirePluginsAsync(ct);
         foreach (var warning in (await run.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
             run.Error.WriteLine($"Warning: {warning}");
-        if (!run.IsOn("--detach"))
-            await AwaitStartAsync(run, name, ct);
+        if (!run.IsOn("--detach") && await AwaitStartAsync(run, name, ct) > 0)
+            run.Error.WriteLine(
+                $"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
         run.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 
-    private static async Task AwaitStartAsync(Invocation run, string name, CancellationToken ct)
+    /// <returns>the number of nodes that need the plugin but cannot start it, or do not respond</returns>
+    private static async Task<int> AwaitStartAsync(Invocation run, string name, CancellationToken ct)
     {
         var (began, polls) = (run.Context.Clock.GetTimestamp(), 0);
-        while ((await run.Api.InspectPluginAsync(name, ct)).Read() is { Enabled: true } plugin)
+        while (await FindAsync(run, name, ct) is { Enabled: true } plugin)
         {
             var failed = plugin.Nodes.FirstOrDefault(node => node.Needed
                 && (node.State == "failed" || node is { State: "starting", Error.Length: > 0 }));
             var starting = plugin.Nodes.FirstOrDefault(node => node is { Needed: true, State: "starting" });
             if (failed is null && starting is null)
-                return;
+                return plugin.Nodes.Count(node => node is { Needed: true, State: not "running" });
             if (failed is not null || run.Context.Clock.GetElapsedTime(began) > StartLimit)
                 throw new CliException(
                     ExitCode.Failed,
@@ -83,6 +85,19 @@ internal static class PluginUpdateCommands
                     null,
                     $"It stays enabled and is restarted. To stop it: swarmnet plugin disable {name}");
             await Task.Delay(Polls.Delay(++polls, chance: 0), run.Context.Clock, ct);
+        }
+        return 0;
+    }
+
+    private static async Task<ClusterPluginDto?> FindAsync(Invocation run, string name, CancellationToken ct)
+    {
+        try
+        {
+            return (await run.Api.InspectPluginAsync(name, ct)).Read();
+        }
+        catch (CliException e) when (e.Status == 404)
+        {
+            return null; // its last setting was removed, and no node has its files
         }
     }
 
