@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Api;
@@ -52,6 +54,25 @@ public sealed class HookEndpointTests
     [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Filters":["web"] """, "invalid filter 'web'")]
     [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Filters":["x=1"] """, "Invalid filter 'x'")]
     [TestCase(""" "Name":"a","Url":"https://receiver.invalid","Events":["*"],"Secret":"short" """, "Secret: expected whsec_")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://ann:pass@queue.test" """, "Url: credentials in the URL")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test/events" """, "Url: a NATS server has no path")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test," """, "Url: expected comma-separated servers")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://" """, "Url: expected comma-separated servers")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"tls://a.test,nats://b.test" """, "Url: use either tls:// or nats://")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://a.test,nats://127.0.0.1:1" """, "Url: 127.0.0.1 is a loopback address")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Payload":"slack" """, "Payload: slack requires")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Secret":"whsec_x" """, "Secret: events for NATS")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"Subject":"events.>"} """, "Nats.Subject: expected")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"User":"ann"} """, "Nats: a user and a password")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"Token":"t","User":"ann","Password":"p"} """, "Nats: set only one")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"Token":"a\nb"} """, "Nats: a token, user or password must be one line")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"Creds":"hello"} """, "Nats.Creds: expected")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"Creds":"-----BEGIN NATS USER JWT-----\na.b.c\n-----BEGIN USER NKEY SEED-----\nSUA"} """, "Nats.Creds: expected")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"CaCertificate":"hello"} """, "Nats.CaCertificate: expected")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"nats://queue.test","Nats":{"CaCertificate":"-----BEGIN PRIVATE KEY-----"} """, "Nats.CaCertificate: the file contains a private key")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"https://receiver.invalid","Nats":{} """, "Nats: these settings require")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"https://receiver.invalid","Payload":"xml" """, "Payload: expected cloudevents or slack")]
+    [TestCase(""" "Name":"a","Events":["*"],"Url":"plugin://absent" """, "Url: 'absent' is not an enabled plugin")]
     public async Task What_could_not_work_is_refused_and_says_why(string members, string why)
     {
         var answer = await CreateAsync(members);
@@ -77,6 +98,26 @@ public sealed class HookEndpointTests
         var answer = await older.PostAsync("/hooks/create", """{"Name":"a","Url":"https://receiver.invalid","Events":["*"]}""");
         Assert.That(answer.Status, Is.EqualTo(503));
         Assert.That(answer.Message, Does.StartWith("webhooks are not available yet"));
+    }
+
+    [TestCase(""" "Url":"nats://a.test,nats://b.test:4223","Nats":{"User":"ann","Password":"hidden"} """,
+        """{"Name":"a","Url":"nats://a.test,nats://b.test:4223","Events":["*"],"Nats":{"Subject":"swarmnet","User":"ann","Authentication":"password"}}""")]
+    [TestCase(""" "Url":"tls://a.test","Nats":{"Subject":"prod.swarm","Token":"hidden"} """,
+        """{"Name":"a","Url":"tls://a.test","Events":["*"],"Nats":{"Subject":"prod.swarm","Authentication":"token"}}""")]
+    [TestCase(""" "Url":"https://chat.test/services/hidden","Payload":"slack" """,
+        """{"Name":"a","Url":"https://chat.test/…","Events":["*"],"Payload":"slack"}""")]
+    public async Task Credentials_are_not_shown_and_older_managers_cannot_store_the_webhook(string members, string shown)
+    {
+        var made = await CreateAsync($""" "Name":"a","Events":["*"],{members} """);
+        Assert.That(made.Status, Is.EqualTo(201), made.Body);
+        Assert.That(made.Body, Does.Not.Contain("ecret"));
+        Assert.That((await host.GetAsync("/hooks/a")).Json["Spec"]!.ToJsonString(), Is.EqualTo(JsonNode.Parse(shown)!.ToJsonString()));
+        Assert.That((await host.GetAsync("/hooks")).Body, Does.Not.Contain("hidden"));
+        Assert.That(StoredKinds.Hooks.RequiredFormat(host.State.Hooks.Values.Single()), Is.EqualTo(Formats.Plugins));
+
+        await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
+        var refused = await older.PostAsync("/hooks/create", $$"""{"Name":"a","Events":["*"],{{members}}}""");
+        Assert.That(refused.Message, Does.StartWith("webhooks for NATS, Slack and plugins are not available yet"));
     }
 
     private Task<Answer> CreateAsync(string members) => host.PostAsync("/hooks/create", $"{{{members}}}");

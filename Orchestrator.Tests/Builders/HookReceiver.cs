@@ -51,6 +51,8 @@ internal sealed class HookReceiver : IAsyncDisposable
     /// <summary>What an event is answered with; null: 204.</summary>
     public Func<ReceivedEvent, int?>? Answer { get; set; }
 
+    public string ErrorBody { get; set; } = "";
+
     private int _tries;
     private int _breaks;
 
@@ -89,5 +91,7 @@ internal sealed class HookReceiver : IAsyncDisposable
             http.Response.Headers.RetryAfter = "60";
         if (http.Response.StatusCode < 300)
             Events.Enqueue(one);
+        else
+            await http.Response.WriteAsync(ErrorBody);
     }
 }

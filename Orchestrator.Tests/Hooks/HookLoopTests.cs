@@ -1,6 +1,8 @@
 using Orchestrator.Hooks;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Hooks;
@@ -149,7 +151,43 @@ public sealed class HookLoopTests
         Assert.That(host.State.Index - before, Is.LessThan(20));
     }
 
-    private LeadingLoop Lead() => new(host, clock);
+    [Test]
+    public async Task Slack_gets_an_unsigned_message_after_its_rate_limit_has_passed()
+    {
+        (receiver.Answer, receiver.ErrorBody) = (_ => 429, "rate_limited");
+        Assert.That(await CreateAsync(receiver.Url, """ "AllowLocal":true,"Payload":"slack" """), Is.Null);
+        await using var leader = Lead();
+        await host.CreateServiceAsync("a");
+        var waiting = await DeliveriesAsync("one that waits", "waiting");
+        Assert.That((string)waiting["Error"]!, Is.EqualTo("the receiver rejected the request: rate_limited"));
+        Assert.That((DateTimeOffset)waiting["NextTry"]! - (DateTimeOffset)waiting["LastTry"]!, Is.EqualTo(TimeSpan.FromMinutes(1)));
+        receiver.Answer = _ => 200;
+        clock.Advance(TimeSpan.FromMinutes(1));
+        await host.CreateServiceAsync("b");
+        await ReceivedAsync(2);
+        var first = receiver.Events.First();
+        Assert.That((string)first.Json["text"]!, Does.StartWith("service create: a\ntime: "));
+        Assert.That((first.Headers.ContentType.ToString(), first.Headers.ContainsKey("webhook-signature")), Is.EqualTo(("application/json", false)));
+    }
+
+    [Test]
+    public async Task A_plugin_gets_the_events_that_it_missed_in_order()
+    {
+        var plugins = new SinkRecorder { IsDown = true };
+        await host.ApplyAsync(Change.Create(SinkRecorder.Record with { Meta = ApiHost.Now() }));
+        await CreateAsync("plugin://sink", "");
+        await using var leader = new LeadingLoop(host, clock, plugins);
+        await host.CreateServiceAsync("a");
+        await host.CreateServiceAsync("b");
+        Assert.That((string)(await DeliveriesAsync("one that waits", "waiting"))["Error"]!, Does.StartWith("plugin sink is unavailable"));
+        plugins.IsDown = false;
+        clock.Advance(TimeSpan.FromSeconds(1));
+        await host.CreateServiceAsync("c");
+        await Eventually.True("three events", () => plugins.Bodies.Count == 3);
+        Assert.That(string.Concat(plugins.Bodies.Select(body => (string)body["subject"]!)), Is.EqualTo("abc"));
+    }
+
+    private LeadingLoop Lead() => new(host, clock, NoPlugins.Instance);
 
     private async Task<string> CreateAsync(string url, string more)
     {
@@ -173,10 +211,10 @@ public sealed class HookLoopTests
         private readonly HookSender _sender;
         private readonly Task _loop;
 
-        public LeadingLoop(ApiHost host, TimeProvider clock)
+        public LeadingLoop(ApiHost host, TimeProvider clock, IPlugins plugins)
         {
             _sender = new HookSender(() => [], clock);
-            _loop = new HookLoop(new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Chance(() => 0) })
+            _loop = new HookLoop(new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Chance(() => 0), Plugins = plugins })
                 .RunAsync(_end.Token);
         }
 

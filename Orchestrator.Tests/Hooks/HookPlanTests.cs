@@ -63,6 +63,37 @@ public sealed class HookPlanTests
     }
 
     [Test]
+    public void No_event_overtakes_another_after_a_known_outage([Range(1, 12)] int failures)
+    {
+        Happen("a", "b", "c");
+        var accepted = new List<string>();
+        answer = place =>
+        {
+            if (failures-- > 0)
+                return HookAnswer.Outage("connection refused");
+            accepted.Add(place);
+            return Taken;
+        };
+        for (Run(); wakeAt is { } next; Run())
+        {
+            Assert.That(next - now, Is.InRange(TimeSpan.FromTicks(1), TimeSpan.FromMinutes(1)));
+            now = next;
+        }
+        Assert.That(string.Join(' ', accepted), Is.EqualTo("1-0 2-0 3-0"));
+    }
+
+    [Test]
+    public void A_throttled_receiver_gets_no_request_before_its_time()
+    {
+        Happen("a", "b", "c");
+        answer = _ => new HookAnswer(429, "slow down") { IsOutage = true, Pause = TimeSpan.FromMinutes(30) };
+        var requests = new List<double>();
+        for (; requests.Count < 6; now = wakeAt!.Value)
+            requests.AddRange(Run().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(_ => (now - Start).TotalMinutes));
+        Assert.That(string.Join(' ', requests), Is.EqualTo("0 30 60 90 120 150"));
+    }
+
+    [Test]
     public void The_backlog_keeps_its_order_whenever_an_outage_ends([Range(1, 40)] int attempts)
     {
         Happen("a", "b", "a", "c");

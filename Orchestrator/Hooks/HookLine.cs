@@ -1,6 +1,7 @@
 using Orchestrator.Api.Events;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 
@@ -10,13 +11,15 @@ namespace Orchestrator.Hooks;
 internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSender Sender, TimeProvider Time)
 {
     public Chance Chance { get; init; } = new();
+
+    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 }
 
 /// <summary>
 /// One hook while this manager leads. Each turn sends some events and writes once how far it came: so many events cost
 /// few entries of the log, and a leader that is lost has sent few that the next one sends again.
 /// </summary>
-internal sealed class HookLine(HookContext context)
+internal sealed class HookLine(HookContext context) : IAsyncDisposable
 {
     private const int MostInATurn = 100;
 
@@ -29,6 +32,7 @@ internal sealed class HookLine(HookContext context)
     private EventLog? _seen;
     private HookProbing _probing;
     private bool _isUnwritten;
+    private NatsPublisher? _nats;
 
     /// <summary>When there is something to do although nothing happens; null: never.</summary>
     public DateTimeOffset? Due { get; private set; }
@@ -64,9 +68,22 @@ internal sealed class HookLine(HookContext context)
             await WriteAsync(_hook, ct);
     }
 
+    /// <summary>Not during a turn.</summary>
+    public ValueTask DisposeAsync() => _nats?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private Task<HookAnswer> DeliverAsync(Hook hook, ClusterEvent one, ClusterId cluster, CancellationToken ct) =>
+        hook.Target switch
+        {
+            HookTarget.Http => context.Sender.SendAsync(hook, HookMessage.Of(one, cluster), ct),
+            HookTarget.Slack => context.Sender.SendAsync(hook, SlackMessage.Of(one), ct),
+            // A hook's URL and settings never change.
+            HookTarget.Nats => (_nats ??= new(hook, context.Sender, context.Time)).PublishAsync(one, cluster, ct),
+            HookTarget.Plugin => EventSink.SendAsync(context, hook.PluginName, HookMessage.Of(one, cluster), ct),
+        };
+
     private async Task SendAsync(HookPlan plan, HookSend send, ClusterId cluster, CancellationToken ct)
     {
-        var answer = await context.Sender.SendAsync(_hook!, HookMessage.Of(send.Event, cluster), ct);
+        var answer = await DeliverAsync(_hook!, send.Event, cluster, ct);
         var now = context.Time.GetUtcNow();
         _probing = _probing.After(send, answer, now);
         var progress = plan.After(_hook!.Progress, send, answer, now, context.Chance.Next());

@@ -27,7 +27,9 @@ internal sealed class HookLoop(HookContext context)
                     next = watch.MoveNextAsync().AsTask();
                 }
                 await EndTurnsAsync();
-                BeginTurns(context.Store.Current, life.Token);
+                var state = context.Store.Current;
+                await CloseRemovedAsync(state);
+                BeginTurns(state, life.Token);
                 await AnythingAsync(next, ct);
             }
         }
@@ -36,6 +38,7 @@ internal sealed class HookLoop(HookContext context)
             // An enumerator that still moves must not be disposed, nor what a turn works with.
             await life.CancelAsync();
             await Task.WhenAll([next, .. _turns.Values]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(_lines.Values.Select(line => line.DisposeAsync().AsTask()));
         }
     }
 
@@ -48,10 +51,15 @@ internal sealed class HookLoop(HookContext context)
         }
     }
 
+    private async Task CloseRemovedAsync(StateSnapshot state)
+    {
+        foreach (var (id, line) in _lines.Where(line => !state.Hooks.ContainsKey(line.Key)).ToArray())
+            if (!_turns.ContainsKey(id) && _lines.Remove(id))
+                await line.DisposeAsync();
+    }
+
     private void BeginTurns(StateSnapshot state, CancellationToken ct)
     {
-        foreach (var gone in _lines.Keys.Where(id => !state.Hooks.ContainsKey(id)).ToArray())
-            _lines.Remove(gone);
         foreach (var hook in state.Hooks.Values)
         {
             if (_turns.ContainsKey(hook.Key))

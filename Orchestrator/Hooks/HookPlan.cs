@@ -52,12 +52,16 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     public HookProbing After(HookSend send, HookAnswer answer, DateTimeOffset now) => send.Reason switch
     {
         HookReason.Next or HookReason.Probe when answer.IsTaken => default,
+        // Without a probe to send, the stuck event itself is retried on the probes' schedule.
+        HookReason.Next when answer.IsOutage => Failed(now) with { IsThrottled = answer.Pause > TimeSpan.Zero },
         HookReason.Next => this with { FollowsRejection = true, IsThrottled = answer.Pause > TimeSpan.Zero },
-        HookReason.Probe => this with
-        {
-            Tries = Tries + 1, NextTry = now + Pauses.Delay(Tries + 1, chance: 0), FollowsRejection = false,
-        },
+        HookReason.Probe => Failed(now),
         HookReason.Aside or HookReason.Again => this with { FollowsRejection = false },
+    };
+
+    private HookProbing Failed(DateTimeOffset now) => this with
+    {
+        Tries = Tries + 1, NextTry = now + Pauses.Delay(Tries + 1, chance: 0), FollowsRejection = false,
     };
 }
 
@@ -65,10 +69,20 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 /// <param name="Error">empty when the event was taken</param>
 internal sealed record HookAnswer(int Status, string Error)
 {
+    private const int LongestError = 200;
+
     public bool IsTaken => Error.Length == 0;
 
     /// <summary>The address wants no other try before that.</summary>
     public TimeSpan Pause { get; init; }
+
+    /// <summary>The failure is known to concern the receiver and not the event, so no event may overtake it.</summary>
+    public bool IsOutage { get; init; }
+
+    public static HookAnswer Outage(string error) => new(0, Shortened(error)) { IsOutage = true };
+
+    /// <summary>Errors are stored, so text from a receiver must be bounded.</summary>
+    public static string Shortened(string error) => error.Length > LongestError ? $"{error[..LongestError]}…" : error;
 }
 
 /// <summary>

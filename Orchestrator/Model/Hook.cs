@@ -6,6 +6,8 @@ namespace Orchestrator.Model;
 [MessagePackObject]
 public sealed record Hook : IStoreObject
 {
+    public const string PluginScheme = "plugin://";
+
     [Key(0)] public required HookId Id { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
@@ -29,11 +31,52 @@ public sealed record Hook : IStoreObject
 
     [Key(8)] public HookProgress Progress { get; init; } = new();
 
+    [Key(9)] public HookTarget Target { get; init; }
+
+    /// <summary>Null unless the target is NATS.</summary>
+    [Key(10)] public NatsSettings? Nats { get; init; }
+
+    /// <summary>Empty unless the target is a plugin.</summary>
+    public string PluginName => Target == HookTarget.Plugin ? Url[PluginScheme.Length..] : "";
+
     public string Key => Id.Value;
 
     public string? UniqueName => Name;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
+}
+
+public enum HookTarget
+{
+    /// <summary>Signed CloudEvents.</summary>
+    Http = 0,
+    Slack = 1,
+
+    /// <summary>The URL is a comma-separated list of servers.</summary>
+    Nats = 2,
+    Plugin = 3,
+}
+
+/// <summary>At most one kind of credential is set. Credentials are never shown or logged.</summary>
+[MessagePackObject]
+public sealed record NatsSettings
+{
+    public const string DefaultSubject = "swarmnet";
+
+    /// <summary>The prefix of <c>SUBJECT.task.failed</c>.</summary>
+    [Key(0)] public string Subject { get; init; } = DefaultSubject;
+
+    [Key(1)] public string Token { get; init; } = "";
+
+    [Key(2)] public string User { get; init; } = "";
+
+    [Key(3)] public string Password { get; init; } = "";
+
+    /// <summary>The contents of a <c>.creds</c> file: a user's JWT and NKey seed.</summary>
+    [Key(4)] public string Creds { get; init; } = "";
+
+    /// <summary>PEM; empty for the CAs that the host trusts.</summary>
+    [Key(5)] public string CaCertificate { get; init; } = "";
 }
 
 /// <summary>How far a hook is. Whoever leads next goes on from here.</summary>

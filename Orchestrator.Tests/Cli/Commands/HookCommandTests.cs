@@ -28,6 +28,29 @@ public sealed class HookCommandTests
     }
 
     [Test]
+    public async Task NATS_credentials_come_from_files_in_any_common_encoding()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync())
+            .On("GET /swarmnet/v1/features", """{"Format":16}""").On("POST /hooks/create", """{"ID":"h1"}""", 201);
+        var outcome = await CliRun.RunAsync(
+            context => context with { ReadFile = _ => [0xFF, 0xFE, .. Encoding.Unicode.GetBytes("pass\r\n")] },
+            ["-H", daemon.Address, "webhook", "create", "--url", "nats://queue.test", "--event", "*", "--nats-user", "ann", "--nats-password-file", "file", "queue"]);
+        Assert.That(outcome.Out, Is.EqualTo("h1\n"), outcome.Error);
+        Assert.That(daemon.Seen.Last().Body, Does.Contain("""
+            "Nats":{"User":"ann","Password":"pass"}
+            """));
+    }
+
+    [Test]
+    public async Task An_older_daemon_is_not_left_to_ignore_the_payload()
+    {
+        await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/features", """{"Format":15}""");
+        var outcome = await CliRun.RunAsync(daemon, "webhook", "create", "--url", "https://chat.test", "--payload", "slack", "--event", "*", "chat");
+        Assert.That(outcome.Error, Does.Contain("the daemon does not support webhooks for NATS, Slack and plugins"));
+        Assert.That(daemon.Seen, Has.Exactly(1).Items);
+    }
+
+    [Test]
     public async Task Deliveries_are_shown_in_a_table()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /hooks/alarm/deliveries", """

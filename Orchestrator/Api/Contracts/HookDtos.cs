@@ -26,6 +26,9 @@ public sealed record HookSpecDto
 {
     public string? Name { get; set; }
 
+    /// <summary>
+    /// <c>https://HOST/PATH</c>, <c>plugin://NAME</c>, or comma-separated <c>nats://</c> or <c>tls://</c> servers.
+    /// </summary>
     public string? Url { get; set; }
 
     /// <summary><c>task.failed</c>, <c>service.*</c>: one must fit.</summary>
@@ -39,6 +42,33 @@ public sealed record HookSpecDto
 
     /// <summary>The address may be a manager itself, or on its link.</summary>
     public bool? AllowLocal { get; set; }
+
+    /// <summary><c>cloudevents</c> (the default) or <c>slack</c>.</summary>
+    public string? Payload { get; set; }
+
+    public HookNatsDto? Nats { get; set; }
+}
+
+/// <summary>Responses never contain the token, the password or the creds file.</summary>
+public sealed record HookNatsDto
+{
+    /// <summary>Events are published to <c>SUBJECT.TYPE.ACTION</c>. Default: <c>swarmnet</c>.</summary>
+    public string? Subject { get; set; }
+
+    public string? Token { get; set; }
+
+    public string? User { get; set; }
+
+    public string? Password { get; set; }
+
+    /// <summary>The contents of a <c>.creds</c> file.</summary>
+    public string? Creds { get; set; }
+
+    /// <summary>The CAs to trust instead of the host's, in PEM.</summary>
+    public string? CaCertificate { get; set; }
+
+    /// <summary>In responses: <c>none</c>, <c>token</c>, <c>password</c> or <c>creds</c>.</summary>
+    public string? Authentication { get; set; }
 }
 
 public sealed record HookCreateResponseDto

@@ -34,7 +34,8 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
-        var made = string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
+        var isSigned = WebhookMapper.TargetOf(spec) == HookTarget.Http;
+        var made = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
         var id = HookId.From(manager.Ids.Next());
         var hook = WebhookMapper.Read(spec with { Secret = made ?? spec.Secret }, id, manager.State);
         await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);

@@ -12,6 +12,12 @@ internal static class EventWebhookWrites
     public static Task CreateAsync(ManagerContext manager, Hook hook, CancellationToken ct)
     {
         EventWebhookValidator.Check(hook);
+        if (hook.Target != HookTarget.Http)
+            ClusterLevel.Require(manager, Formats.Plugins, "webhooks for NATS, Slack and plugins");
+        if (hook.Target == HookTarget.Plugin
+            && !manager.Store.Current.PluginsFor(ExtensionPoints.Events).Any(one => one.Name == hook.PluginName))
+            throw ApiException.Bad($"Url: '{hook.PluginName}' is not an enabled plugin with the extension point "
+                + "\"events\": see swarmnet plugin ls");
         var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
         return manager.UntilAcceptedAsync(state =>
             state.Named(StoredKinds.Hooks, hook.Name) is not null

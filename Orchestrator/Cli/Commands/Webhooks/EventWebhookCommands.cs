@@ -35,6 +35,9 @@ internal static class EventWebhookCommands
         text.Line("ID", hook.Id);
         text.Line("Name", hook.Spec.Name);
         text.Line("URL", hook.Spec.Url);
+        text.Line("Payload", hook.Spec.Payload);
+        text.Line("NATS subject", hook.Spec.Nats?.Subject);
+        text.Line("NATS authentication", hook.Spec.Nats?.Authentication);
         text.List("Events", hook.Spec.Events);
         text.List("Filters", hook.Spec.Filters);
         text.Line("Local addresses", hook.Spec.AllowLocal == true ? "allowed" : "refused");
