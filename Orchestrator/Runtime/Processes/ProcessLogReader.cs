@@ -17,6 +17,8 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     /// </summary>
     private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(100);
 
+    private static readonly byte[] GapText = [.. "lines are missing: the log was rotated before they were read\n"u8];
+
     internal async IAsyncEnumerable<LogLine> ReadAsync(LogOptions options,
         [EnumeratorCancellation] CancellationToken ct)
     {
@@ -29,7 +31,11 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
             var ended = !options.Follow || hasEnded();
             while (await cursor.NextAsync(ct) is { } bytes)
                 if (ProcessLogLine.Parse(task, bytes.Span) is { } piece && lines.Take(piece) is { } wanted)
+                {
+                    if (cursor.TakeGap())
+                        yield return wanted with { Stream = LogStream.System, Text = GapText };
                     yield return wanted;
+                }
             if (ended)
                 yield break;
             await Task.Delay(Glance, time, ct);
@@ -86,6 +92,11 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
     private int _number;
     private int _begin;
     private int _end;
+    private bool _hasLooked;
+    private bool _hasGap;
+
+    /// <summary>Whether files were deleted unread since the first look, or since the last call.</summary>
+    internal bool TakeGap() => Interlocked.Exchange(ref _hasGap, false);
 
     /// <returns>the next whole line without its end, valid until the next call; null when there is none yet</returns>
     internal async Task<ReadOnlyMemory<byte>?> NextAsync(CancellationToken ct)
@@ -106,7 +117,10 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
             // The next number is created after the last write to this one: seeing it first makes one more look at this
             // file the last.
             if (Following() is not { } next)
+            {
+                _hasLooked = true;
                 return null;
+            }
             if (_file is null || !await FillAsync(ct))
                 Open(next);
         }
@@ -139,15 +153,18 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
     {
         _file?.Dispose();
         _file = null;
+        _hasGap |= _hasLooked && number > _number + 1;
         (_begin, _end, _number) = (0, 0, number);
         try
         {
             _file = new FileStream(
                 directory.LogFile(number), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 0);
+            _hasLooked = true;
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             // Rotated away in this moment: the next one exists.
+            _hasGap |= _hasLooked;
         }
     }
 }

@@ -1,0 +1,152 @@
+using System.Text;
+using System.Threading.Channels;
+using Orchestrator.Model;
+using Orchestrator.Runtime;
+
+namespace Orchestrator.Agents.Sinks;
+
+/// <summary>
+/// Copies one container's log into a sink's queue. A full queue only pauses this reader: the runtime's log files are
+/// the buffer, and the task never waits for them to be read.
+/// </summary>
+internal sealed class SinkReader(
+    SinkContainer saved, IContainerRuntime runtime, SinkProgress progress, ChannelWriter<SinkEntry> queue,
+    TimeProvider clock)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>A reader that is further behind its log may have been overtaken by the rotation.</summary>
+    private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
+
+    private SinkContainer _container = saved;
+    private bool _wasRunning;
+
+    /// <summary>The container's progress at the runtime's last notice, which each reading may repeat.</summary>
+    private SinkContainer? _noticed;
+
+    private enum ReadEnd
+    {
+        Complete,
+
+        /// <summary>The end of the open files, which may not have been the end of the log.</summary>
+        Late,
+        Reopen,
+    }
+
+    public SinkContainer Container => _container;
+
+    /// <summary>The container no longer exists, and all its entries are queued.</summary>
+    public bool IsRemoved { get; private set; }
+
+    /// <summary>Until the container has stopped and its log is read. May be called again after that.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        await Task.Yield();
+        while (true)
+        {
+            try
+            {
+                if (await TryFinishAsync(ct))
+                    return;
+            }
+            catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
+            {
+                await EndAsync($"the log cannot be read: {e.Message}", ct);
+                if (!_wasRunning)
+                    return;
+                await Task.Delay(RefusalDelay, clock, ct);
+            }
+            catch (Exception e) when (e is RuntimeException or IOException or HttpRequestException)
+            {
+                // The runtime is unavailable, or the next inspection finds that the container is gone.
+            }
+            await Task.Delay(RetryDelay, clock, ct);
+        }
+    }
+
+    private async Task<bool> TryFinishAsync(CancellationToken ct)
+    {
+        var container = await InspectAsync(ct);
+        _wasRunning = container?.State == ContainerState.Running;
+        if (container is not null)
+        {
+            var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
+            if (end == ReadEnd.Reopen)
+                return false;
+            container = await InspectAsync(ct);
+            // Only a log that was opened after the exit is read from a fixed set of files.
+            if (end == ReadEnd.Late && _wasRunning && container is not null)
+                return false;
+            if (end == ReadEnd.Complete || container is not null)
+                await SetCompleteAsync(true, ct);
+            if (container is not null)
+                return container.State != ContainerState.Running;
+        }
+        await EndAsync("lines may be missing: the container was removed before its log was read", ct);
+        return IsRemoved = true;
+    }
+
+    private async Task<ReadEnd> ReadAsync(ContainerObservation container, CancellationToken ct)
+    {
+        var resumption = new LogResumption(_container.Position);
+        var options = new LogOptions { Follow = true, Since = resumption.Since };
+        var opened = clock.GetUtcNow();
+        var (previous, isLate) = (opened, false);
+        await foreach (var line in runtime.LogsAsync(container, options, ct))
+        {
+            if (line.Stream == LogStream.System)
+            {
+                if (!resumption.IsSeeking && (_noticed is null || _noticed.Position != _container.Position))
+                    await queue.WriteAsync(new SinkEntry(_noticed = _container, line), ct);
+                continue;
+            }
+            // Docker silently skips the files that were rotated while a reader was paused. Reading again from the
+            // position tells a skip from a quiet period.
+            if (isLate && line.Timestamp - previous > MaxLag)
+                return ReadEnd.Reopen;
+            if (_wasRunning)
+                await SetCompleteAsync(false, ct);
+            if (resumption.Take(line, out var followsGap) is not { } position)
+                continue;
+            if (followsGap)
+                await GapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
+            // Recorded even while the sink is down, so that a rotation is noticed after a restart.
+            if (_container.Position is null)
+                progress.Put(_container with { Position = position with { Number = 0 } });
+            _container = _container with { Position = position, IsComplete = false };
+            await queue.WriteAsync(new SinkEntry(_container, line), ct);
+            previous = line.Timestamp > opened ? line.Timestamp : opened;
+            isLate = clock.GetUtcNow() - previous > MaxLag;
+        }
+        return isLate ? ReadEnd.Late : ReadEnd.Complete;
+    }
+
+    private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>
+        Timed.RunAsync(token => runtime.InspectAsync(_container.Id, token), InspectLimit, clock, ct);
+
+    /// <summary>Reports a gap, unless the log had been read to its end.</summary>
+    private async Task EndAsync(string reason, CancellationToken ct)
+    {
+        if (_container.IsComplete)
+            return;
+        _container = _container with { IsComplete = true };
+        await GapAsync(reason, clock.GetUtcNow(), ct);
+    }
+
+    private ValueTask SetCompleteAsync(bool isComplete, CancellationToken ct)
+    {
+        if (_container.IsComplete == isComplete)
+            return ValueTask.CompletedTask;
+        _container = _container with { IsComplete = isComplete };
+        return queue.WriteAsync(new SinkEntry(_container, null), ct);
+    }
+
+    private ValueTask GapAsync(string reason, DateTimeOffset time, CancellationToken ct) => queue.WriteAsync(
+        new SinkEntry(_container, new LogLine
+        {
+            TaskId = new TaskId(_container.TaskId), Stream = LogStream.System, Timestamp = time,
+            Text = Encoding.UTF8.GetBytes(reason),
+        }), ct);
+}
