@@ -1,3 +1,4 @@
+using Orchestrator.Api.Webhooks;
 using Orchestrator.Hooks;
 using Orchestrator.Plugins;
 using Orchestrator.Primitives;
@@ -175,7 +176,9 @@ public sealed class HookLoopTests
     {
         var plugins = new SinkRecorder { IsDown = true };
         await host.ApplyAsync(Change.Create(SinkRecorder.Record with { Meta = ApiHost.Now() }));
+        Assert.That(EventSinkWarning.Of(SinkRecorder.Record, host.State), Has.One.Contains("--url plugin://sink"));
         await CreateAsync("plugin://sink", "");
+        Assert.That(EventSinkWarning.Of(SinkRecorder.Record, host.State), Is.Empty);
         await using var leader = new LeadingLoop(host, clock, plugins);
         await host.CreateServiceAsync("a");
         await host.CreateServiceAsync("b");

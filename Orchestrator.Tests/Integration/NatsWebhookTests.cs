@@ -4,6 +4,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>Three real managers and a real nats-server.</summary>
+[Category("Long")]
 internal sealed class NatsWebhookTests
 {
     private const string Token = "token-of-the-queue";
@@ -13,7 +14,6 @@ internal sealed class NatsWebhookTests
     public Task A_server_that_is_down_while_the_leader_is_killed_gets_every_event_in_order() => RunAsync(restartsAll: false);
 
     [Test]
-    [Category("Long")]
     public Task The_cursor_and_the_backlog_survive_a_restart_of_all_managers_from_snapshots() => RunAsync(restartsAll: true);
 
     private static async Task RunAsync(bool restartsAll)
@@ -25,7 +25,7 @@ internal sealed class NatsWebhookTests
         await using DaemonGroup managers = [];
         for (var host = 1; host <= 3; host++)
             managers.Add(await DaemonProcess.StartAsync(
-                new DaemonSetup { Hostname = $"m{host}", MoreArguments = restartsAll ? ["--raft-snapshot-entries", "5"] : [] }));
+                new DaemonSetup { Hostname = $"m{host}", MoreArguments = restartsAll ? ["--raft-snapshot-entries", "100"] : [] }));
         await managers.FormAsync();
         (await managers[1].SwarmnetAsync(
             "webhook", "create", "--url", nats.Url, "--nats-token-file", nats.Write("token", Token + "\n"), "--allow-local",
@@ -43,10 +43,15 @@ internal sealed class NatsWebhookTests
         await CreateAsync(other, "later");
         if (restartsAll)
         {
-            foreach (var manager in managers.Where(manager => manager != leader))
+            for (var i = 0; i < 120; i++)
+                (await other.Api.PostAsync("/configs/create", new JsonObject { ["Name"] = $"filler{i}", ["Data"] = "eA==" })).Succeeded();
+            var survivors = managers.Where(manager => manager != leader).ToArray();
+            await Eventually.True("the snapshots", () => survivors.All(manager => manager.StateFiles().Any(IsSnapshot)));
+            foreach (var manager in survivors)
                 await manager.Kill9Async();
-            Assert.That(other.StateFiles(), Has.Some.Contains("snap"));
             await Task.WhenAll(managers.Select(manager => manager.StartAgainAsync()));
+            await Eventually.True("a start from a snapshot", () => survivors.All(
+                manager => manager.ReadLog().Split("snapshot at index ") is [_, _, [not '0', ..]]));
             await CreateAsync(other, "restarted");
         }
         await nats.StartAsync(Settings);
@@ -62,6 +67,8 @@ internal sealed class NatsWebhookTests
         var search = await Programs.RunAsync("grep", ["-ls", Token, .. files]);
         Assert.That(search.Output, Is.Empty, "the token is in no log and on no disk in plain text");
     }
+
+    private static bool IsSnapshot(string path) => path.EndsWith(".snap", StringComparison.Ordinal);
 
     /// <summary>A write whose response was lost in an election is a conflict when it is repeated.</summary>
     private static async Task CreateAsync(DaemonProcess manager, string name)

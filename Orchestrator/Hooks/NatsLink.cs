@@ -68,7 +68,15 @@ internal sealed class NatsLink : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _socket.DisposeAsync(); // first, so that the client has nothing to wait for
-        await _connection.DisposeAsync();
+        try
+        {
+            await _connection.DisposeAsync();
+        }
+        catch (Exception e) when (e is NatsException or IOException or SocketException or InvalidOperationException
+            or OperationCanceledException or TimeoutException)
+        {
+            // The socket is closed either way.
+        }
     }
 
     private ValueTask Fail(string reason)

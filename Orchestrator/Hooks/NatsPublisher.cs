@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using NATS.Client.Core;
 using Orchestrator.Api.Webhooks;
@@ -9,7 +8,7 @@ namespace Orchestrator.Hooks;
 
 /// <summary>
 /// Publishes one webhook's events to JetStream, one at a time. A publish is a request that the stream acknowledges, so
-/// the client's core package is enough.
+/// the client's core package is enough. Any exception of the client is a failed attempt: none may stop the leader.
 /// </summary>
 internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider time) : IAsyncDisposable
 {
@@ -91,7 +90,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
                 await _link.OpenAsync(either.Token);
                 return null;
             }
-            catch (Exception e) when (IsFailure(e) && !ct.IsCancellationRequested)
+            catch (Exception e) when (!ct.IsCancellationRequested)
             {
                 await DisposeAsync();
                 errors.Add($"{server.Authority}: " + (e.GetBaseException() switch
@@ -127,7 +126,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
             return new HookAnswer(
                 0, $"the event ({body.Length} bytes) is too large for the server: raise the server's max_payload");
         }
-        catch (Exception e) when (IsFailure(e) && !ct.IsCancellationRequested)
+        catch (Exception e) when (!ct.IsCancellationRequested)
         {
             return HookAnswer.Outage(link.Failure ?? (limit.IsCancellationRequested
                 ? $"no acknowledgement within {HookSender.Patience.Seconds} s: check that a JetStream stream matches "
@@ -135,7 +134,4 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
                 : e.GetBaseException().Message));
         }
     }
-
-    private static bool IsFailure(Exception e) => e is NatsException or IOException or SocketException
-        or OperationCanceledException or TimeoutException or InvalidOperationException or ArgumentException;
 }

@@ -31,7 +31,7 @@ internal sealed class LogSink(
     private static readonly Backoff Retries = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10));
 
     private readonly Channel<SinkEntry> _queue = Channel.CreateBounded<SinkEntry>(QueueLength);
-    private readonly Dictionary<string, Reading> _readings = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ReaderRun> _runs = new(StringComparer.Ordinal);
 
     public string Hostname { get; init; } = "";
 
@@ -70,7 +70,7 @@ internal sealed class LogSink(
         finally
         {
             await life.CancelAsync();
-            await Task.WhenAll([sending, .. _readings.Values.Select(reading => reading.Work)])
+            await Task.WhenAll([sending, .. _runs.Values.Select(run => run.Work)])
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             progress.Save();
         }
@@ -82,30 +82,30 @@ internal sealed class LogSink(
         foreach (var (container, phase) in tasks().SelectMany(SinkContainer.Of))
         {
             phases[container.Id] = phase;
-            if (_readings.ContainsKey(container.Id))
+            if (_runs.ContainsKey(container.Id))
                 continue;
             Add(container);
             progress.Put(container);
         }
         var starts = 0;
-        foreach (var (id, reading) in _readings.Where(pair => pair.Value.Work.IsCompleted).ToArray())
+        foreach (var (id, run) in _runs.Where(pair => pair.Value.Work.IsCompleted).ToArray())
         {
-            await reading.Work;
+            await run.Work;
             // A container without a task is checked until it is gone.
             var phase = phases.GetValueOrDefault(id);
-            if (reading.Reader.IsRemoved && phase is null)
+            if (run.Reader.IsRemoved && phase is null)
             {
                 // Through the queue, so that it follows the container's last lines.
-                if (_queue.Writer.TryWrite(new SinkEntry(reading.Reader.Container, null) { IsRemoved = true }))
-                    _readings.Remove(id);
+                if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Container, null) { IsRemoved = true }))
+                    _runs.Remove(id);
             }
-            else if ((phase is null || phase != reading.Phase) && starts++ < MaxStartsPerScan)
-                _readings[id] = reading with { Phase = phase, Work = reading.Reader.RunAsync(ct) };
+            else if ((phase is null || phase != run.Phase) && starts++ < MaxStartsPerScan)
+                _runs[id] = run with { Phase = phase, Work = run.Reader.RunAsync(ct) };
         }
     }
 
-    private void Add(SinkContainer container) => _readings[container.Id] =
-        new Reading(new SinkReader(container, runtime, progress, _queue.Writer, clock), null, Task.CompletedTask);
+    private void Add(SinkContainer container) => _runs[container.Id] =
+        new ReaderRun(new SinkReader(container, runtime, progress, _queue.Writer, clock), null, Task.CompletedTask);
 
     private async Task SendAsync(CancellationToken ct)
     {
@@ -144,5 +144,5 @@ internal sealed class LogSink(
     }
 
     /// <param name="Phase">the container's phase when <paramref name="Work"/> started</param>
-    private sealed record Reading(SinkReader Reader, string? Phase, Task Work);
+    private sealed record ReaderRun(SinkReader Reader, string? Phase, Task Work);
 }

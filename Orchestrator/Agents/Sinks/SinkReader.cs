@@ -17,7 +17,7 @@ internal sealed class SinkReader(
     private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>A reader that is further behind its log may have been overtaken by the rotation.</summary>
+    /// <summary>A reader that has waited longer for the queue may have been overtaken by the rotation.</summary>
     private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
 
     private SinkContainer _container = saved;
@@ -93,7 +93,9 @@ internal sealed class SinkReader(
         var resumption = new LogResumption(_container.Position);
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var opened = clock.GetUtcNow();
-        var (previous, isLate) = (opened, false);
+        var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
+        // Opening scans the log. Counting that time keeps a large log from being scanned continually.
+        bool IsLate() => paused > MaxLag + openingTime;
         await foreach (var line in runtime.LogsAsync(container, options, ct))
         {
             if (line.Stream == LogStream.System)
@@ -102,9 +104,10 @@ internal sealed class SinkReader(
                     await queue.WriteAsync(new SinkEntry(_noticed = _container, line), ct);
                 continue;
             }
-            // Docker silently skips the files that were rotated while a reader was paused. Reading again from the
-            // position tells a skip from a quiet period.
-            if (isLate && line.Timestamp - previous > MaxLag)
+            openingTime ??= clock.GetUtcNow() - opened;
+            // Docker silently skips files that were created and rotated while a reader was paused. Reading again from
+            // the position shows whether that happened.
+            if (IsLate() && line.Timestamp > opened)
                 return ReadEnd.Reopen;
             if (_wasRunning)
                 await SetCompleteAsync(false, ct);
@@ -116,11 +119,12 @@ internal sealed class SinkReader(
             if (_container.Position is null)
                 progress.Put(_container with { Position = position with { Number = 0 } });
             _container = _container with { Position = position, IsComplete = false };
+            var begin = clock.GetTimestamp();
             await queue.WriteAsync(new SinkEntry(_container, line), ct);
-            previous = line.Timestamp > opened ? line.Timestamp : opened;
-            isLate = clock.GetUtcNow() - previous > MaxLag;
+            var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
+            paused = isCaughtUp ? TimeSpan.Zero : paused + clock.GetElapsedTime(begin);
         }
-        return isLate ? ReadEnd.Late : ReadEnd.Complete;
+        return IsLate() ? ReadEnd.Late : ReadEnd.Complete;
     }
 
     private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>

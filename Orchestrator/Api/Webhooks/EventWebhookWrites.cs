@@ -15,7 +15,7 @@ internal static class EventWebhookWrites
         if (hook.Target != HookTarget.Http)
             ClusterLevel.Require(manager, Formats.Plugins, "webhooks for NATS, Slack and plugins");
         if (hook.Target == HookTarget.Plugin
-            && !manager.Store.Current.PluginsFor(ExtensionPoints.Events).Any(one => one.Name == hook.PluginName))
+            && !manager.State.PluginsFor(ExtensionPoints.Events).Any(one => one.Name == hook.PluginName))
             throw ApiException.Bad($"Url: '{hook.PluginName}' is not an enabled plugin with the extension point "
                 + "\"events\": see swarmnet plugin ls");
         var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
