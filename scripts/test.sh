@@ -84,7 +84,7 @@ run_unit() {
 
 install_prerequisites() {
   local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
-    prometheus chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
+    prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap)
   scripts/need-packages.sh "${packages[@]}" || return

@@ -4,8 +4,10 @@ using Orchestrator.Agents.Images;
 using Orchestrator.Agents.Joining;
 using Orchestrator.Agents.Sampling;
 using Orchestrator.Agents.Sessions;
+using Orchestrator.Agents.Sinks;
 using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
@@ -39,6 +41,7 @@ public sealed partial class Agent : IDisposable
     private readonly TaskMeter _meter;
     private readonly UsageSampler _usage;
     private readonly StreamServer _streams;
+    private readonly SinkLoops _logSinks;
     private readonly ILogger _log;
 
     public Agent(AgentContext context)
@@ -61,6 +64,7 @@ public sealed partial class Agent : IDisposable
         });
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
+        _logSinks = LogSink.Loops(context, runners.Records);
         _usage = new UsageSampler(context, () => runners.Records())
         {
             Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.TakeMemoryPressure,
@@ -126,7 +130,7 @@ public sealed partial class Agent : IDisposable
             .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
             _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
-            _usage.RunAsync(stop.Token),
+            _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
         ct.ThrowIfCancellationRequested();

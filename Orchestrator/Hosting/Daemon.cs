@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Containers;
+using Orchestrator.Api.Metrics;
 using Orchestrator.Configuration;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Hosting.Systemd;
@@ -77,6 +78,8 @@ internal sealed partial class Daemon(HostContext context)
         if (node is { Status.NodeId: not null, EngineSocket: not null })
             loops.StartOnce("socket mounts", token => RuntimeFactory.RenewSocketMountsAsync(context, token));
         loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, token));
+        var metricSink = new MetricSink(node.Api, context.Plugins, context.Options.Hostname);
+        loops.Start("metric sinks", metricSink.Loops(context.Logging).RunAsync);
         if (exports)
             loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));
         var systemd = SystemdNotifier.FromEnvironment(context.Time, _logger);

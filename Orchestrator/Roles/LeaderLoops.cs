@@ -148,7 +148,8 @@ internal sealed class LeaderLoops
     private async Task TellHooksAsync(CancellationToken ct)
     {
         using var sender = new HookSender(ManagerAddresses, _context.Time);
-        await new HookLoop(new HookContext(_store, _proposer, sender, _context.Time)).RunAsync(ct);
+        var context = new HookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
+        await new HookLoop(context).RunAsync(ct);
     }
 
     private IEnumerable<IPAddress> ManagerAddresses() => _node.Status.Membership.Members

@@ -106,6 +106,8 @@ public static class Formats
 
     internal static int OfFile(TaskFile file) => TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
 
+    internal static int OfHook(Hook hook) => hook.Target == HookTarget.Http ? Hooks : Plugins;
+
     internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
 
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch

@@ -43,7 +43,8 @@ internal static class StoredKinds
         Events = EventRules.Lifecycle<Config>(config => config.Name),
     };
 
-    public static readonly StoredKind<Hook> Hooks = new(Table.Hooks, "webhook", Formats.Hooks);
+    public static readonly StoredKind<Hook> Hooks =
+        new(Table.Hooks, "webhook", Formats.Hooks) { FieldFormat = Formats.OfHook };
 
     public static readonly StoredKind<Service> Services = new(Table.Services, "service", Formats.Lowest)
     {

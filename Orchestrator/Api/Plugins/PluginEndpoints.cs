@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Webhooks;
 using Orchestrator.Model;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -63,6 +64,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         var nodes = manager.State.Nodes.Values.Where(node => enables && planned.RunsOn(node.Spec.Role));
         var survey = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
         var warnings = PluginWrites.CheckNodes(planned, survey, request.Force);
+        warnings = [.. warnings, .. EventSinkWarning.Of(planned, manager.State)];
         manager.Audit?.Name = Describe(name, request);
         await manager.UntilAcceptedAsync(
             state => PluginWrites.Save(
