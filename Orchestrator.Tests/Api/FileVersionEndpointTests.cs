@@ -70,7 +70,7 @@ public sealed class FileVersionEndpointTests
     [TestCase("/secrets/nothing/versions", """{"Data":"b25l"}""", 404, "secret nothing not found")]
     [TestCase("/secrets/db/versions", "{}", 400, "secret data must be larger than 0 and less than 512000 bytes")]
     [TestCase("/secrets/db/versions", """{"Data":"b25l","Name":"other"}""", 400, "Name: a new version cannot rename secret db to 'other'")]
-    [TestCase("/secrets/db/versions", """{"Data":"b25l","Driver":{"Name":"vault"}}""", 501, "Driver: a secret provided by a plugin ('vault') is not available yet")]
+    [TestCase("/secrets/db/versions", """{"Data":"b25l","Driver":{"Name":"vault"}}""", 400, "Data: a secret with a driver gets its value from the plugin: omit the data")]
     [TestCase("/secrets/db/versions", """{"Data":"no base64!"}""", 400, "invalid JSON: Data has a value of the wrong type")]
     public async Task What_makes_no_sense_is_refused(string path, string body, int status, string message)
     {

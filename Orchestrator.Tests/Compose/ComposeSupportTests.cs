@@ -182,7 +182,7 @@ public sealed class ComposeSupportTests
         }
     }
 
-    /// <summary>The planner passes some settings on that the API refuses, such as secret drivers.</summary>
+    /// <summary>The planner passes some settings on that the API refuses.</summary>
     private static string? ApiError(StackPlan plan)
     {
         try

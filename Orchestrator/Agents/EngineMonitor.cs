@@ -143,7 +143,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         Reserved = agent.Options.Reserved,
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
             | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers
-            | AgentAbilities.CaRotation | AgentAbilities.UsageReports
+            | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -26,6 +27,7 @@ internal sealed class TaskFileStore(string root)
     private const string Unfinished = ".new";
 
     private const string AccountSuffix = ".account";
+    private const string ProvidedSuffix = ".provided";
 
     /// <summary>Between the task's id and the name of an init container or sidecar.</summary>
     private const char MemberSeparator = '+';
@@ -34,6 +36,10 @@ internal sealed class TaskFileStore(string root)
     private ImmutableDictionary<FileId, TaskFileContent> _sent = ImmutableDictionary<FileId, TaskFileContent>.Empty;
 
     private TaskTokenSet _tokens = new();
+
+    /// <summary>Why tasks lack the values of secrets with a driver.</summary>
+    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)> _failures =
+        new();
 
     public bool IsAvailable => root.Length > 0;
 
@@ -44,6 +50,27 @@ internal sealed class TaskFileStore(string root)
         lock (_gate)
             _sent = _sent.RemoveRange(set.Removed)
                 .SetItems(set.Put.Select(content => KeyValuePair.Create(content.Id, content)));
+    }
+
+    public void Take(ProvidedSecret value)
+    {
+        var key = (value.TaskId, value.Id);
+        if (value.Data.IsEmpty || !IsAvailable)
+        {
+            _failures[key] = (RuntimeFailure.NotYet, value.Error);
+            return;
+        }
+        lock (_gate)
+            try
+            {
+                MakeRoot();
+                ProvidedOf(value.TaskId).Add(value.Id, value.Data);
+                _failures.TryRemove(key, out _);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                _failures[key] = (RuntimeFailure.Rejected, e.Message);
+            }
     }
 
     /// <summary>Renews the tokens of the tasks that are already prepared.</summary>
@@ -123,7 +150,7 @@ internal sealed class TaskFileStore(string root)
         var folder = new TaskFolder(FolderOf(task.TaskId, member), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.Probed();
-        var (secrets, configs) = (Contents("secret", container.Secrets), Contents("config", container.Configs));
+        var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
         var context = task with { Texts = TextsOf(container, secrets, configs) };
         Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Fill(file, context)))]);
         return folder.Probed();
@@ -133,7 +160,7 @@ internal sealed class TaskFileStore(string root)
     /// <exception cref="RuntimeException">NotYet: a manager has to send them first; Rejected: bad template</exception>
     public ImmutableArray<VariableSource> VariablesOf(ContainerSpec container, TemplateContext task)
     {
-        var (secrets, configs) = (Contents("secret", container.Secrets), Contents("config", container.Configs));
+        var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
         var context = task with { Texts = TextsOf(container, secrets, configs) };
         return [.. Variables("config", configs), .. Variables("secret", secrets)];
 
@@ -149,7 +176,7 @@ internal sealed class TaskFileStore(string root)
     public IEnumerable<string> SecretsOf(ContainerSpec container, TemplateContext task) =>
         VariablesOf(container, task).Where(variable => variable.IsSecret).Select(variable => variable.Data)
             // A template may have included any of these.
-            .Concat(Contents("secret", container.Secrets).Select(file => file.Content.Data))
+            .Concat(SecretContents(container, task.TaskId).Select(file => file.Content.Data))
             .Select(data => Encoding.UTF8.GetString(data.Span));
 
     /// <summary>One of the container's templated secrets and configs contains the text.</summary>
@@ -169,8 +196,10 @@ internal sealed class TaskFileStore(string root)
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were made</exception>
     public void Require(TaskId task, ContainerSpec container, string member = "")
     {
-        if (!(container.Secrets.All(PodFeatures.IsVariable) && container.Configs.All(PodFeatures.IsVariable))
-            && !Directory.Exists(FolderOf(task, member)))
+        var hasFiles = !container.Secrets.Concat(container.Configs).All(PodFeatures.IsVariable);
+        if ((hasFiles && !Directory.Exists(FolderOf(task, member))) || container.Secrets.Any(secret =>
+            Volatile.Read(ref _sent).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
+            && !ProvidedOf(task).Has(secret.Id)))
             throw Refused("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
@@ -191,6 +220,8 @@ internal sealed class TaskFileStore(string root)
 
     private void Remove(Func<TaskId, bool> hasEnded)
     {
+        foreach (var key in _failures.Keys.Where(key => hasEnded(key.Task)))
+            _failures.TryRemove(key, out _);
         lock (_gate)
         {
             if (!Directory.Exists(root))
@@ -237,6 +268,8 @@ internal sealed class TaskFileStore(string root)
 
     private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
 
+    private ProvidedValues ProvidedOf(TaskId task) => new(FolderOf(task) + ProvidedSuffix);
+
     private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', MemberSeparator)[0]);
 
     private ImmutableArray<SentFile> Contents(string kind, ImmutableArray<FileReference> named) =>
@@ -244,6 +277,23 @@ internal sealed class TaskFileStore(string root)
         .. named.Select(one => new SentFile(one, Volatile.Read(ref _sent).GetValueOrDefault(one.Id)
             ?? throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {one.Name}"))),
     ];
+
+    private ImmutableArray<SentFile> SecretContents(ContainerSpec container, TaskId task) =>
+    [
+        .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
+        {
+            Content = file.Content with { Data = ProvidedOf(task).Find(file.Content.Id) ?? throw Missing(task, file) },
+        }),
+    ];
+
+    private RuntimeException Missing(TaskId task, SentFile file)
+    {
+        var subject = $"secret {file.Reference.Name} from plugin {file.Content.Driver}";
+        return !_failures.TryGetValue((task, file.Content.Id), out var failure)
+            ? new(RuntimeFailure.NotYet, $"waiting for {subject}")
+            : failure.Kind == RuntimeFailure.NotYet ? new(failure.Kind, $"waiting for {subject}: {failure.Text}")
+            : Refused($"cannot store {subject}: {failure.Text}");
+    }
 
     private static TemplateTexts TextsOf(
         ContainerSpec container, ImmutableArray<SentFile> secrets, ImmutableArray<SentFile> configs) => new()

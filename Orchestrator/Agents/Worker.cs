@@ -85,6 +85,14 @@ internal sealed partial class Worker : IDisposable
     public void Apply(TaskFileSet set)
     {
         _agent.Files.Take(set);
+        foreach (var value in set.Provided)
+            if (_runners.Find(value.TaskId) is { View.Task.Status.State: < TaskState.Ready } waiting)
+            {
+                _agent.Files.Take(value);
+                waiting.Retry();
+            }
+        if (set.Put.IsEmpty)
+            return;
         foreach (var runner in _runners.All().Where(runner => IsWaiting(runner.View.Task)))
             runner.Retry();
 

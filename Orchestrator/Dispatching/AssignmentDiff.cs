@@ -45,9 +45,10 @@ internal static class AssignmentDiff
     /// <param name="isHeld">the task is to run on for now, whatever is wanted of it</param>
     /// <param name="isOlderAgent">it lacks <see cref="AgentAbilities.Teams"/></param>
     /// <param name="lacksPods">it lacks <see cref="AgentAbilities.Pods"/></param>
+    /// <param name="lacksDrivers">it lacks <see cref="AgentAbilities.SecretDrivers"/></param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false,
-        bool lacksPods = false)
+        bool lacksPods = false, bool lacksDrivers = false)
     {
         var tasks = state.TasksOn(node);
         var held = view.Held;
@@ -70,7 +71,8 @@ internal static class AssignmentDiff
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = desired < TaskState.Shutdown
                     && ((isOlderAgent && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions))
-                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!), state)));
+                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!), state))
+                        || (lacksDrivers && NeedsDrivers(task!, state)));
                 put.Add(assignment with { Desired = mustStop ? TaskState.Shutdown : desired });
             }
         }
@@ -137,6 +139,14 @@ internal static class AssignmentDiff
         || (task.Status.State is not (TaskState.Starting or TaskState.Running)
             && (PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.HavePodFields(state, spec.Template)
                 || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods)));
+
+    /// <summary>
+    /// A downgraded agent would wait for the values for ever. A started task ends only if it has variables, whose
+    /// values that agent would lack for probes.
+    /// </summary>
+    private static bool NeedsDrivers(ServiceTask task, StateSnapshot state) =>
+        state.SpecOf(task).Template is var template && DriverSecrets.Of(state, template).Any()
+        && (task.Status.State < TaskState.Starting || template.AnyContainer(static one => one.HasFileVariables()));
 
     private static bool ActsAtCreation(ServiceOption option) => ContainerOptions.All.Contains(option)
         || option == PodOptions.MainName || option == PodOptions.SharesPid || option == IdentityOptions.Subdomain;

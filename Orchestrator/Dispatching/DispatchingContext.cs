@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 
@@ -36,6 +37,8 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
 
     /// <summary>Receives each service of an <see cref="ActivationRequest"/>. It must not block.</summary>
     public Action<ServiceId> Activate { get; init; } = static _ => { };
+
+    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 
     public DateTimeOffset Now => Time.GetUtcNow();
 }

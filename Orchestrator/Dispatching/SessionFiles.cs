@@ -21,14 +21,15 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     private TaskMap? _tasks;
 
     /// <summary>What the agent is to be sent before it is told of its tasks as they are in the state.</summary>
-    public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node)
+    /// <param name="knowsDrivers">an agent that does not would take a secret with a driver for an empty one</param>
+    public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool knowsDrivers = false)
     {
         var tasks = state.TasksOn(node);
         if (ReferenceEquals(tasks, _tasks))
             return [];
         _tasks = tasks;
         var needed = tasks.Values.Where(MayRead).SelectMany(task => ServiceFiles.Of(state, state.SpecOf(task)))
-            .DistinctBy(file => file.Id).ToList();
+            .Where(file => knowsDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
         var removed = _known.Except(needed.Select(file => file.Id));
         var missing = needed.Where(file => !_known.Contains(file.Id)).ToList();
         _known = [.. needed.Select(file => file.Id)];
@@ -45,5 +46,5 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         AssignmentDiff.IsAssigned(task) && !task.Status.State.IsTerminal();
 
     private static TaskFileContent ContentOf(TaskFile file) =>
-        new() { Id = file.Id, Data = file.Data, IsTemplate = file.IsTemplate };
+        new() { Id = file.Id, Data = file.Data, IsTemplate = file.IsTemplate, Driver = file.Driver?.Name ?? "" };
 }

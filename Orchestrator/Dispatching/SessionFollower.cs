@@ -28,6 +28,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
 
     public bool IsDescribed => _hello.Task.IsCompleted;
 
+    private bool KnowsDrivers => Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.SecretDrivers);
+
     /// <summary>The agent's first word.</summary>
     /// <exception cref="InvalidDataException">its description is too large</exception>
     public void Greet(AgentHello hello)
@@ -60,6 +62,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             return;
         }
         await WaitForHelloAsync(ct);
+        await using var secrets = new SessionSecrets(session.Node, context.Secrets, session.Nudge);
         while (!await context.IsRemovedAsync(session.Node, ct))
         {
             await WriteNodeAsync(ct);
@@ -74,6 +77,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
                 await SendFilesAsync(table.State, ct);
                 await SendTokensAsync(table.State, ct);
                 await SendAssignmentsAsync(table.State, ct);
+                await SendProvidedAsync(secrets, table.State, ct);
                 await SendVolumeRemovalsAsync(table.State, ct);
             }
             await using var renewal = _tokens.WakeAtRenewal(context.Outside.Time, session.Nudge);
@@ -155,7 +159,13 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     {
         if (!Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.TaskFiles))
             return;
-        foreach (var set in _files.Next(state, session.Node))
+        foreach (var set in _files.Next(state, session.Node, KnowsDrivers))
+            await session.Outbound.Writer.WriteAsync(set, ct);
+    }
+
+    private async Task SendProvidedAsync(SessionSecrets secrets, StateSnapshot state, CancellationToken ct)
+    {
+        foreach (var set in KnowsDrivers ? secrets.Next(state) : [])
             await session.Outbound.Writer.WriteAsync(set, ct);
     }
 
@@ -171,7 +181,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         var abilities = Volatile.Read(ref _description).Abilities;
         var delta = AssignmentDiff.Between(
             _view, state, session.Node, context.Held.Has, isOlderAgent: !abilities.HasFlag(AgentAbilities.Teams),
-            lacksPods: !abilities.HasFlag(AgentAbilities.Pods));
+            lacksPods: !abilities.HasFlag(AgentAbilities.Pods), lacksDrivers: !KnowsDrivers);
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)
             return;

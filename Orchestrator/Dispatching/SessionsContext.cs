@@ -23,6 +23,8 @@ internal sealed record SessionsContext(
 
     public UsageIntake Usage { get; } = new(Outside, Sessions);
 
+    public SecretFetcher Secrets { get; } = new(Outside);
+
     /// <summary>Sure about it: a manager that is behind asks the log first.</summary>
     public async Task<bool> IsRemovedAsync(NodeId node, CancellationToken ct)
     {

@@ -29,6 +29,10 @@ public abstract record TaskFile : IStoreObject, INamespaced
 
     [Key(8)] public string Namespace { get; init; } = "";
 
+    /// <summary>Only for a secret: the plugin that provides a value to each task. <see cref="Data"/> is then empty.
+    /// </summary>
+    [Key(9)] public DriverConfig? Driver { get; init; }
+
     public string Key => Id.Value;
 
     public string? UniqueName => IsReplaced ? null : Namespaces.Qualify(Namespace, Name);

@@ -8,6 +8,7 @@ import { eventsView } from './events.js';
 import { mapView } from './map.js';
 import { namespaceProblem, namespaceSwitch, refreshNamespaces } from './namespaces.js';
 import { nodeView, nodesView } from './nodes.js';
+import { pluginsView } from './plugins.js';
 import { followLinks, here, link } from './route.js';
 import { can, lacks, now, openSession, session, showsDeploy } from './server.js';
 import { serviceView } from './service.js';
@@ -40,6 +41,7 @@ const Views = {
     secrets: secretsView,
     configs: configsView,
     events: eventsView,
+    plugins: pluginsView,
     users: usersView,
     audit: auditView,
 };
@@ -55,6 +57,7 @@ const Menu = [
     ['secrets', 'Secrets'],
     ['configs', 'Configs'],
     ['events', 'Events'],
+    ['plugins', 'Plugins'],
     ['users', 'Users'],
     ['audit', 'Audit log'],
 ];
@@ -68,6 +71,7 @@ const Permissions = {
     secrets: 'read secret',
     configs: 'read config',
     events: 'read event',
+    plugins: 'read plugin',
     users: 'read user',
     audit: 'read audit',
 };

@@ -41,7 +41,7 @@ export function pinNamespace(name) {
  * @param {string[]} command
  */
 export function scopeFlags(command) {
-    const isClusterWide = command[0] === 'node' || command[0] === 'user';
+    const isClusterWide = ['node', 'user', 'plugin'].includes(command[0]);
     const isImplied = currentNamespace() === DefaultNamespace && !scope.hasOthers;
     return isClusterWide || isImplied ? [] : ['--namespace', currentNamespace()];
 }

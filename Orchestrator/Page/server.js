@@ -25,7 +25,7 @@ export const session = { LooksOnly: true, ExpiresAt: '', Node: '' };
 export function can(permission) {
     if (session.Permissions) return session.Permissions.includes(permission);
     const [verb, kind] = permission.split(' ');
-    return !['user', 'role', 'audit'].includes(kind) && (verb === 'read' || !session.LooksOnly);
+    return !['user', 'role', 'audit', 'plugin'].includes(kind) && (verb === 'read' || !session.LooksOnly);
 }
 
 export const canDeploy = () => can('create service') || can('update service');

@@ -56,6 +56,7 @@ internal sealed class LeaderLoops
                 ],
                 Incarnation = node.Status.Membership.Incarnation,
                 Term = leadership.Term,
+                Plugins = context.Plugins,
                 Self = node.Status.Membership.Find(node.Status.Self)?.Node ?? "",
                 ProbeDataPaths = new DataPathProbe(context.Time).RunAsync,
                 Activate = service => _autoscaler?.Request(service.Value),

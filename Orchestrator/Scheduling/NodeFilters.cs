@@ -291,6 +291,7 @@ internal static class NodeFilters
         : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
         : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
         : !Can(AgentAbilities.ServiceNames, group, candidate) ? "service names"
+        : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
         : OptionRules.LabelRequiring( // pull policies have a filter of their own
             group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,
             group.Request.Spec);

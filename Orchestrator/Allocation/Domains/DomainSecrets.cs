@@ -57,5 +57,6 @@ internal static class DomainSecrets
 
     private static string? ContentProblem(Secret secret) => secret.IsTemplate
         ? "a template is expanded only for tasks: store the file without a template driver"
+        : secret.Driver is not null ? "a driver provides values only to tasks: use a secret with stored data"
         : HtpasswdFile.Problem(secret.Data.Span);
 }

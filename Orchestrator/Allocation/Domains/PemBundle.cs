@@ -19,7 +19,9 @@ internal sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, Im
     /// <summary>Why the file is unusable, as a predicate: "is not PEM". The bundle is then empty.</summary>
     public string? Problem { get; private init; }
 
-    public static PemBundle Of(Secret secret) => Parsed.GetValue(secret, static one => Parse(one.Data.Span));
+    public static PemBundle Of(Secret secret) => Parsed.GetValue(secret, static one => one.Driver is null
+        ? Parse(one.Data.Span)
+        : Invalid("has a driver, which provides values only to tasks: use a secret with stored data"));
 
     public static PemBundle Parse(ReadOnlySpan<byte> data)
     {

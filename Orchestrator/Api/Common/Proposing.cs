@@ -1,5 +1,6 @@
 using Orchestrator.Api.Access;
 using Orchestrator.Api.Quotas;
+using Orchestrator.Api.Reviews;
 using Orchestrator.Consensus;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -24,20 +25,35 @@ internal static class Proposing
 
     /// <summary>Decides again on the newest state until the decision is accepted.</summary>
     /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>
-    public static async Task UntilAcceptedAsync(
+    /// <returns>the warnings of admission plugins</returns>
+    public static async Task<IReadOnlyList<string>> UntilAcceptedAsync(
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = Attempts)
     {
-        if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
+        var reviews = new PluginReviews(manager);
+        for (var round = 0; round < Attempts; round++)
         {
-            await RetryAsync(manager, decide, attempts, ct);
-            return;
+            var pending = await InTurnAsync(manager, decide, reviews, attempts, ct);
+            if (pending.IsEmpty)
+                return reviews.Warnings;
+            // Outside of the turn, so that a slow plugin delays no other write of the namespace.
+            await reviews.RunAsync(pending, ct);
         }
+        throw ApiException.Unavailable("the service keeps being modified during its review: try again");
+    }
+
+    /// <inheritdoc cref="RetryAsync"/>
+    private static async Task<ImmutableArray<SpecReview>> InTurnAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+        CancellationToken ct)
+    {
+        if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
+            return await RetryAsync(manager, decide, reviews, attempts, ct);
         var turn = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
         await turn.WaitAsync(ct);
         try
         {
-            await RetryAsync(manager, decide, Math.Max(attempts, AttemptsOnSharedRow), ct);
+            return await RetryAsync(manager, decide, reviews, Math.Max(attempts, AttemptsOnSharedRow), ct);
         }
         finally
         {
@@ -45,8 +61,10 @@ internal static class Proposing
         }
     }
 
-    private static async Task RetryAsync(
-        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, int attempts, CancellationToken ct)
+    /// <returns>the specs that need a review before anything is proposed; empty when the write is done</returns>
+    private static async Task<ImmutableArray<SpecReview>> RetryAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+        CancellationToken ct)
     {
         var subject = "";
         for (var attempt = 0; attempt < attempts; attempt++)
@@ -54,11 +72,13 @@ internal static class Proposing
             var state = manager.State;
             ImmutableArray<Change> changes = [.. decide(state)];
             if (changes.IsEmpty)
-                return;
+                return [];
             changes = WriteAdmission.Admit(manager, state, changes);
+            if (reviews.Pending(state, changes) is { IsEmpty: false } pending)
+                return pending;
             var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
             if (applied.Accepted)
-                return;
+                return [];
             subject = applied.Refusal?.Subject ?? "";
             // This row also orders the writes of sidecars and of services that gain host access.
             if (changes.Any(change => change.Value is AccessSettings))

@@ -6,6 +6,7 @@ using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Placements;
+using Orchestrator.Api.Reviews;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -28,16 +29,22 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     public static async Task RespondAsync(HttpContext http, ApiContext context)
     {
         var (view, body) = (context.Engines.For(http), await JsonTree.ReadAsync(http));
+        if (view.Manager is { } cluster)
+            await FreshnessGate.ConfirmAsync(cluster, http.RequestAborted);
+        IReadOnlyList<string> warnings = [];
+        // Also on a task's socket, which shows only this host.
+        if (context.ManagerFor(http) is { } manager && PluginReviews.AreEnabled(manager.State))
+            (body, warnings) = await ContainerReviews.RunAsync(http, manager, http.Argument("name"), body);
         var created = view.IsCluster
             ? await new ContainerCreation(http, context, view, new ContainerRequest(http.Argument("name"), body))
                 .RunAsync(http.RequestAborted)
             : await EngineContainers.CreateAsync(http, context, view.Local, body, http.RequestAborted);
-        await JsonTree.RespondAsync(http, created, StatusCodes.Status201Created);
+        await JsonTree.RespondAsync(
+            http, ContainerReviews.WithWarnings(created, warnings), StatusCodes.Status201Created);
     }
 
     private async Task<JsonNode> RunAsync(CancellationToken ct)
     {
-        await FreshnessGate.ConfirmAsync(_manager, ct);
         ClusterLevel.Require(_manager, Formats.Standalones, "standalone containers");
         var before = _manager.Store.Current;
         ImagePolicy.Require(before, request.Image);

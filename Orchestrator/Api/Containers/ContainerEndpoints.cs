@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Engines;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Reviews;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
@@ -38,8 +39,9 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Post, "/attach", Verb.Update, "container-process", HijackAsync);
         Map(Get, "/attach/ws", Verb.Update, "container-process", HijackAsync);
         Map(Post, "/resize", Verb.Update, "container-process", ForwardAsync);
-        foreach (var action in new[] { "/start", "/stop", "/restart", "/kill", "/pause", "/unpause", "/update" })
+        foreach (var action in new[] { "/start", "/stop", "/restart", "/kill", "/pause", "/unpause" })
             Map(Post, action, Verb.Update, "container", ForwardAsync);
+        Map(Post, "/update", Verb.Update, "container", UpdateAsync);
         Map(Post, "/rename", Verb.Update, "container", RenameAsync);
         Map("DELETE", "", Verb.Delete, "container", ChangeAsync);
 
@@ -86,6 +88,23 @@ internal sealed class ContainerEndpoints(ApiContext context)
             HttpMethod.Post, target, await JsonTree.ReadAsync(http), http.RequestAborted, http.Version());
         container.View.Clients.Remember(created.Text("Id"), container.Engine);
         await JsonTree.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
+    }
+
+    private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        if (context.ManagerFor(http) is not { } manager || !PluginReviews.AreEnabled(manager.State))
+        {
+            await ForwardAsync(http, container, target);
+            return;
+        }
+        var present = await FindInspectedAsync(http, container.Engine, container.Id)
+            ?? throw ApiException.Missing($"No such container: {container.Id}");
+        var (body, warnings) = await ContainerReviews.RunAsync(
+            http, manager, present.Text("Name"), await JsonTree.ReadAsync(http),
+            new JsonObject { ["HostConfig"] = present.Field("HostConfig")?.DeepClone() });
+        var updated = await container.Engine.CallAsync(
+            HttpMethod.Post, target, body, http.RequestAborted, http.Version());
+        await JsonTree.RespondAsync(http, ContainerReviews.WithWarnings(updated ?? new JsonObject(), warnings));
     }
 
     private static Task RenameAsync(HttpContext http, LocatedContainer container, string target)

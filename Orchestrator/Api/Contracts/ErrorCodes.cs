@@ -35,6 +35,8 @@ public static class ErrorCodes
     public const string EngineUnreachable = "engine_unreachable";
     public const string NoSuitableNode = "no_suitable_node";
     public const string QuotaExceeded = "quota_exceeded";
+    public const string AdmissionRefused = "admission_refused";
+    public const string AdmissionUnavailable = "admission_unavailable";
 
     /// <summary>The code of an error that has no more specific one.</summary>
     public static string OfStatus(int status) => status switch

@@ -34,7 +34,7 @@ public sealed record TaskFileSpecDto
     /// <summary>As base64. That of a secret is sent, and never shown.</summary>
     public ReadOnlyMemory<byte>? Data { get; set; }
 
-    /// <summary>Who has the data of a secret; known only to be refused.</summary>
+    /// <summary>For a secret without data: the plugin that provides its value to each task.</summary>
     public DriverDto? Driver { get; set; }
 
     /// <summary>Who fills in the templates in the data: <c>golang</c>, or nobody.</summary>

@@ -7,6 +7,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Domains;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Reviews;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
@@ -93,9 +94,10 @@ internal sealed class ExplainEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
-        var plan = ServiceWrites.Plan(
+        var (plan, changes) = ServiceWrites.Plan(
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
-        await Respond.JsonAsync(
-            http, ExplainMapper.Write(plan, SpecWarnings.Of(spec, manager.State)), WireJson.Default.PlacementPlanDto);
+        var warnings = PluginReviews.Join(
+            SpecWarnings.Of(spec, manager.State), await ReviewEndpoint.UnlessSkippedAsync(http, manager, changes));
+        await Respond.JsonAsync(http, ExplainMapper.Write(plan, warnings), WireJson.Default.PlacementPlanDto);
     }
 }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
+using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
@@ -28,7 +29,10 @@ internal static class FileVersionWrites
             {
                 Data = before.Data,
                 IsTemplate = before.IsTemplate,
-                Labels = before.Data.IsEmpty ? labels.SetItem(FileLabels.AllowEmpty, "true") : labels,
+                Driver = before.Driver,
+                Labels = before is { Data.IsEmpty: true, Driver: null }
+                    ? labels.SetItem(FileLabels.AllowEmpty, "true")
+                    : labels,
             };
         }, ct);
 
@@ -60,6 +64,8 @@ internal static class FileVersionWrites
                 newest = present.Id;
                 return TaskFileWrites.Relabelled(present, wanted.Labels, now);
             }
+            if (wanted.Driver is not null)
+                RepositorySecrets.RequireUnused(state, present);
             if (wanted is Secret secret && DomainSecrets.UsersOf(state, secret).Any()
                 && (DomainSecrets.RotationProblem(state, secret) ?? OwnCertificates.RotationProblem(
                     state, secret with { Id = id }, now)) is { } problem)
@@ -70,7 +76,10 @@ internal static class FileVersionWrites
         return (newest, newest == id);
     }
 
-    /// <summary>How long the comparison takes tells nothing of the data.</summary>
+    /// <summary>
+    /// How long the comparison takes tells nothing of the data. A plugin's value is unknown, so it always differs.
+    /// </summary>
     private static bool HasContentOf(TaskFile present, TaskFile wanted) => present.IsTemplate == wanted.IsTemplate
+        && present.Driver is null && wanted.Driver is null
         && CryptographicOperations.FixedTimeEquals(present.Data.Span, wanted.Data.Span);
 }

@@ -6,6 +6,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Security.Access;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Secrets;
 
@@ -20,6 +21,16 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
         routes.MapGet($"{path}/{{id}}", InspectAsync).Requires(Verb.Read, kind.Name);
         routes.MapPost($"{path}/{{id}}/update", UpdateAsync).Requires(Verb.Update, kind.Name);
         routes.MapDelete($"{path}/{{id}}", RemoveAsync).Requires(Verb.Delete, kind.Name);
+        if (kind == FileKind.Secret)
+            routes.MapGet("/swarmnet/v1/secret-drivers", ListDriversAsync).Requires(Verb.Read, kind.Name);
+    }
+
+    private Task ListDriversAsync(HttpContext http)
+    {
+        var plugins = context.RequireManager(http).State.PluginsFor(ExtensionPoints.Secrets);
+        return Respond.JsonAsync(
+            http, new SecretDriversDto { Drivers = [.. plugins.Select(plugin => plugin.Name)] },
+            ExtensionJson.Wire.SecretDriversDto);
     }
 
     private Task ListAsync(HttpContext http)

@@ -2,6 +2,7 @@ using Orchestrator.Allocation;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
@@ -17,9 +18,9 @@ internal static class TaskFileMapper
     /// <exception cref="ApiException">something that is not available</exception>
     public static TaskFile Read(FileKind kind, FileId id, TaskFileSpecDto dto)
     {
-        if (!string.IsNullOrEmpty(dto.Driver?.Name))
-            throw ApiException.NotImplemented(
-                $"Driver: a {kind.Name} provided by a plugin ('{dto.Driver.Name}') is not available yet");
+        var driver = dto.Driver is { Name.Length: > 0 } or { Options.Count: > 0 } ? dto.Driver : null;
+        if (driver is not null && kind != FileKind.Secret)
+            throw ApiException.Bad("Driver: only secrets can come from a plugin");
         if (dto.Templating?.Name is not (null or "" or Templates))
             throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', expected {Templates}");
         return kind.New(id, dto.Name ?? "") with
@@ -27,6 +28,7 @@ internal static class TaskFileMapper
             Labels = Wire.Texts(dto.Labels),
             Data = dto.Data ?? default,
             IsTemplate = dto.Templating?.Name == Templates,
+            Driver = driver is null ? null : TaskTemplateMapper.Driver(driver),
         };
     }
 
@@ -41,6 +43,7 @@ internal static class TaskFileMapper
             Name = file.Name,
             Labels = file.Labels,
             Data = (file as Config)?.Data,
+            Driver = file.Driver is { } driver ? TaskTemplateMapper.Driver(driver) : null,
             Templating = file.IsTemplate ? new() { Name = Templates } : null,
         },
     };
@@ -55,10 +58,11 @@ internal static class TaskFileMapper
         var next = present with
         {
             Data = sent.Data,
+            Driver = sent.Driver ?? (dto.Data is null ? present.Driver : null),
             Labels = dto.Labels is null ? present.Labels : sent.Labels,
             IsTemplate = dto.Templating is null ? present.IsTemplate : sent.IsTemplate,
         };
-        return dto.Data is null && FileLabels.AllowsEmpty(next.Labels)
+        return dto.Data is null && next.Driver is null && FileLabels.AllowsEmpty(next.Labels)
             ? throw ApiException.Bad("Data: a new version needs data: send an empty string for an empty version")
             : next;
     }

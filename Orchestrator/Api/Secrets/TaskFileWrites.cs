@@ -6,6 +6,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
+using Orchestrator.Serialization;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Secrets;
@@ -43,9 +44,10 @@ internal static class TaskFileWrites
         return Relabelled(file, wanted.Labels, manager.Time.GetUtcNow());
     }, ct);
 
-    /// <summary>Refuses template fields that an older manager does not know.</summary>
+    /// <summary>Refuses fields that an older manager does not know, and a driver that cannot be used.</summary>
     public static void RequireFields(ManagerContext manager, TaskFile file)
     {
+        DriverValidator.Check(manager, file);
         if (TemplatedFiles.HasPodFields(file))
             ClusterLevel.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
     }
@@ -78,5 +80,6 @@ internal static class TaskFileWrites
     /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>
     private static bool IsSame(TaskFile file, TaskFile wanted, bool hasData) => file.Name == wanted.Name
         && (!hasData || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
+        && (wanted.Driver is null || (file.Driver is not null && Canonical.Same(wanted.Driver, file.Driver)))
         && (!wanted.IsTemplate || file.IsTemplate);
 }

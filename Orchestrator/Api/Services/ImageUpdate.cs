@@ -1,3 +1,4 @@
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Images;
 using Orchestrator.Model;
@@ -25,12 +26,14 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             var found = await ResolveAsync(service, wanted, mayStayOpen: tag.Length + named.Length > 0, ct);
             var changed = found.Image != before;
             // Whoever was overtaken asks again: the registry's answer may be older than the one that counts by now.
-            if (!changed || await ServiceWrites.ChangeAsync(
+            var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
                 manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? With(spec, found) : null,
-                $"hook {hook.Id}", ct))
+                $"hook {hook.Id}", ct);
+            if (warnings is not null)
                 return new ServiceHookAnswerDto
                 {
-                    Service = service.Spec.Name, Image = found.Image, Changed = changed, Warning = found.Warning,
+                    Service = service.Spec.Name, Image = found.Image, Changed = changed,
+                    Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(found.Warning).OfType<string>())),
                 };
         }
     }

@@ -5,8 +5,10 @@ using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Api.Reviews;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Security.Access;
+using Orchestrator.Store;
 
 namespace Orchestrator.Api.Services;
 
@@ -23,9 +25,10 @@ internal sealed class RevisionEndpoints(ApiContext context)
         routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
             context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
             .Requires(Verb.Update, "service");
-        routes.MapPost($"{Service}/abort", http => ServiceWrites.AbortAsync(
-            context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
+        routes.MapPost($"{Service}/abort", async http => await RespondAsync(
+            http, await ServiceWrites.AbortAsync(context.RequireManager(http), Target(http), http.RequestAborted)))
             .Requires(Verb.Update, "service");
+        ReviewEndpoint.Map(routes, context);
     }
 
     private Task ListAsync(HttpContext http)
@@ -47,17 +50,24 @@ internal sealed class RevisionEndpoints(ApiContext context)
         AutoscaleRequests.KeepCount(body, manager.State, old);
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec);
+        var warnings = PluginReviews.Join(
+            SpecWarnings.Of(spec, manager.State),
+            await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]));
         await Respond.JsonAsync(
-            http, RevisionMapper.Write(state, old, next, SpecWarnings.Of(spec, manager.State)),
-            WireJson.Default.ServiceChangeDto);
+            http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
     }
 
     private async Task RollBackAsync(HttpContext http)
     {
         var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
-        await ServiceWrites.RollBackAsync(context.RequireManager(http), Target(http), number, http.RequestAborted)
-            .ThenEmptyAsync(http);
+        await RespondAsync(http, await ServiceWrites.RollBackAsync(
+            context.RequireManager(http), Target(http), number, http.RequestAborted));
     }
+
+    private static Task RespondAsync(HttpContext http, IReadOnlyList<string> warnings) => warnings.Count == 0
+        ? Respond.EmptyAsync(http)
+        : Respond.JsonAsync(
+            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
 
     private static ServiceVersion Target(HttpContext http) => new(http.RouteText("id"), http.ObjectVersion("service"));
 }

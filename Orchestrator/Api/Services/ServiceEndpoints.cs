@@ -6,6 +6,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
+using Orchestrator.Api.Reviews;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
 using Orchestrator.Registries;
@@ -56,9 +57,13 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var before = manager.State;
-        var id = await ServiceWrites.CreateAsync(manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
+        var (id, warnings) = await ServiceWrites.CreateAsync(
+            manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
-            new ServiceCreateResponseDto { Id = id.Value, Warnings = SpecWarnings.Of(spec, before) },
+            new ServiceCreateResponseDto
+            {
+                Id = id.Value, Warnings = PluginReviews.Join(SpecWarnings.Of(spec, before), warnings),
+            },
             WireJson.Default.ServiceCreateResponseDto);
     }
 
@@ -74,10 +79,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var stored = Lookups.Service(before, target.Name);
         if (http.Argument("rollback") == "previous")
         {
-            await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
-            if (manager.State.Service(stored.Id) is { } restored
-                && ExposureWarnings.Of(restored.Spec, before).ToArray() is [_, ..] warnings)
-                answer.Warnings = warnings;
+            var warnings = await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
+            answer.Warnings = PluginReviews.Join(
+                manager.State.Service(stored.Id) is { } restored ? ExposureWarnings.Of(restored.Spec, before) : null,
+                warnings);
         }
         else
         {
@@ -85,8 +90,10 @@ internal sealed class ServiceEndpoints(ApiContext context)
             KeptDetails.Keep(body, stored.Spec);
             AutoscaleRequests.KeepCount(body, before, stored);
             var spec = ServiceSpecMapper.Read(body);
-            await ServiceWrites.UpdateAsync(manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
-            answer.Warnings = SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before);
+            var warnings = await ServiceWrites.UpdateAsync(
+                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
+            answer.Warnings = PluginReviews.Join(
+                SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }
         await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
     }

@@ -14,21 +14,21 @@ using Orchestrator.Utilization;
 
 namespace Orchestrator.Api.Services;
 
-/// <summary>Creates, changes and removes services.</summary>
+/// <summary>Creates, changes and removes services. A returned list holds the warnings of admission plugins.</summary>
 internal static class ServiceWrites
 {
-    public static async Task<ServiceId> CreateAsync(
+    public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
     {
         var service = New(manager, spec, registryAuth);
-        await manager.UntilAcceptedAsync(state => Creation(state, service), ct);
-        return service.Id;
+        return (service.Id, await manager.UntilAcceptedAsync(state => Creation(state, service), ct));
     }
 
     /// <summary>
     /// Where the tasks of such a service would go; refused as its creation would be, and nothing is written.
     /// </summary>
-    public static PlacementPlan Plan(ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
+    public static (PlacementPlan Plan, ImmutableArray<Change> Changes) Plan(
+        ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
         var service = New(manager, spec, "");
         var transaction = Transaction.Of([.. Creation(manager.State, service)]);
@@ -36,7 +36,8 @@ internal static class ServiceWrites
         var state = StateStore.After(manager.State, transaction, out var refusal);
         Invariant.Require(refusal is null,
             $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
-        return PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow(), usage);
+        return (PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow(), usage),
+            transaction.Changes);
     }
 
     private static Service New(ManagerContext manager, ServiceSpec spec, string registryAuth)
@@ -115,7 +116,7 @@ internal static class ServiceWrites
             : ApiException.Bad(problem);
 
     /// <param name="authOf">the credentials for the image's registry, of what is stored</param>
-    public static Task UpdateAsync(
+    public static Task<IReadOnlyList<string>> UpdateAsync(
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct)
     {
@@ -131,13 +132,13 @@ internal static class ServiceWrites
     /// <summary>An update that somebody else than a person asks for.</summary>
     /// <param name="change">null: the service is not what it was, and stays</param>
     /// <param name="madeBy">for the history</param>
-    /// <returns>whether it was changed</returns>
-    public static async Task<bool> ChangeAsync(
+    /// <returns>null if it was not changed</returns>
+    public static async Task<IReadOnlyList<string>?> ChangeAsync(
         ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,
         CancellationToken ct)
     {
         ServiceSpec? changed = null;
-        await manager.UntilAcceptedAsync(state =>
+        var warnings = await manager.UntilAcceptedAsync(state =>
         {
             var old = Lookups.Service(state, id.Value);
             changed = change(old.Spec);
@@ -151,7 +152,7 @@ internal static class ServiceWrites
                     ? made with { Value = revision with { MadeBy = madeBy } }
                     : made);
         }, ct);
-        return changed is not null;
+        return changed is null ? null : warnings;
     }
 
     /// <summary>What an update would make of the service; refused as that would be, and nothing is written.</summary>
@@ -174,7 +175,7 @@ internal static class ServiceWrites
     /// The service becomes what it was, see <see cref="Revisions.Previous"/>; a second time, what it is now.
     /// </summary>
     /// <param name="number">another revision than the previous one</param>
-    public static Task RollBackAsync(
+    public static Task<IReadOnlyList<string>> RollBackAsync(
         ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct) =>
         ReplaceAsync(manager, target, (state, old) =>
         {
@@ -188,7 +189,8 @@ internal static class ServiceWrites
         DecideAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
 
     /// <summary>The tasks that an update has replaced so far go back to what the others are.</summary>
-    public static Task AbortAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
+    public static Task<IReadOnlyList<string>> AbortAsync(
+        ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
         DecideAsync(manager, target, (state, service, now) =>
             Revisions.Back(state, service, Revisions.AskedFor, now) is { IsEmpty: false } back
                 ? back
@@ -196,7 +198,7 @@ internal static class ServiceWrites
                     + $"swarmnet service history {service.Spec.Name}"), ct);
 
     /// <summary>What becomes of an update that is not through.</summary>
-    private static Task DecideAsync(ManagerContext manager, ServiceVersion target,
+    private static Task<IReadOnlyList<string>> DecideAsync(ManagerContext manager, ServiceVersion target,
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>
         {
@@ -242,18 +244,16 @@ internal static class ServiceWrites
     /// Stores the new state of the service as its next revision. The caller's version must be the stored one when this
     /// is applied; only a revision that is cleaned up meanwhile makes it try again.
     /// </summary>
-    private static async Task ReplaceAsync(
+    private static Task<IReadOnlyList<string>> ReplaceAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
-        UpdateState begins, string message, CancellationToken ct)
-    {
-        await manager.UntilAcceptedAsync(state =>
+        UpdateState begins, string message, CancellationToken ct) =>
+        manager.UntilAcceptedAsync(state =>
         {
             var old = Lookups.Service(state, target.Name);
             if (old.Meta.Version != target.Version)
                 throw ApiException.OutOfSequence();
             return Following(state, old, change(state, old), begins, message, manager.Time.GetUtcNow());
         }, ct);
-    }
 }
 
 /// <summary>The service to change, as the caller last saw it.</summary>

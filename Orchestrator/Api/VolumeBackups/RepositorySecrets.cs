@@ -43,6 +43,9 @@ internal static class RepositorySecrets
         var secret = view.SecretNamed(name) ?? throw ApiException.Bad(
             $"secret {name} not found: create it with "
             + $"swarmnet secret create{Namespaces.Flag(view.Scope!)} {name} FILE");
+        if (secret.Driver is not null)
+            throw ApiException.Bad($"secret {name} has a driver, which provides values only to tasks: use a secret "
+                + "with stored data");
         string text;
         try
         {

@@ -50,7 +50,7 @@ internal static class ApiErrors
         ErrorCodes.InUse or ErrorCodes.DependencyCycle or ErrorCodes.VersionConflict or ErrorCodes.AlreadyInCluster
             or ErrorCodes.ManagerCannotLeave or ErrorCodes.LastManagerCannotLeave
             or ErrorCodes.QuotaExceeded => ExitCode.Conflict,
-        ErrorCodes.PredefinedNetwork => ExitCode.Failed,
+        ErrorCodes.PredefinedNetwork or ErrorCodes.AdmissionRefused => ExitCode.Failed,
         ErrorCodes.NoLeader => ExitCode.Unreachable,
         _ => ExitCodeOf(status),
     };
@@ -82,6 +82,8 @@ internal static class ApiErrors
         ErrorCodes.ManagerCannotLeave => $"Demote this node first: swarmnet node demote self\n{ForceLeave}",
         ErrorCodes.VersionConflict => "The object was modified concurrently: run the command again.",
         ErrorCodes.NoLeader => "Restore quorum (a majority of the managers), then run the command again.",
+        ErrorCodes.AdmissionUnavailable =>
+            "Try again. An administrator can see the plugin's state with: swarmnet plugin ls",
         ErrorCodes.Locked => "Unlock this manager: swarmnet unlock",
         ErrorCodes.NotManager => "Run the command on a manager.",
         ErrorCodes.NotInCluster => "Start a cluster with \"swarmnet init\",\n"

@@ -107,6 +107,9 @@ internal sealed class StackContents
             Driver = driver,
             Templating = content.Text("template_driver") is { } templating ? new DriverDto { Name = templating } : null,
         };
+        if (driver is not null && request.Templating is not null)
+            content.Error("template_driver", "cannot be combined with driver: include the secret in a templated "
+                + "config or secret instead");
         content.Close();
         StackMarks.CheckFileName(request.Name, content);
         return new PlannedFile(request.Name, request, content.Place);

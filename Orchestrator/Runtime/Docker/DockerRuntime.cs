@@ -52,7 +52,7 @@ public sealed class DockerRuntime(
     private long? _imagesRead;
     private ImmutableArray<string> _images = [];
     private ImmutableArray<EngineVolume> _inventory = [];
-    private ImmutableArray<string> _volumeDrivers = [];
+    private ImmutableArray<string> _managedDrivers = [];
 
     public string Kind => KindName;
 
@@ -264,7 +264,7 @@ public sealed class DockerRuntime(
         return description with
         {
             Images = await ImagesAsync(ct),
-            Plugins = [.. description.Plugins.Union(_volumeDrivers).Order(StringComparer.Ordinal)],
+            Plugins = [.. description.Plugins.Union(_managedDrivers).Order(StringComparer.Ordinal)],
             Volumes = _inventory.IsEmpty ? null : new VolumeInventory { Volumes = _inventory },
         };
     }
@@ -276,7 +276,7 @@ public sealed class DockerRuntime(
         try
         {
             _inventory = await _volumes.ListAsync(either.Token);
-            _volumeDrivers = await _volumes.ListManagedDriversAsync(either.Token);
+            _managedDrivers = await _volumes.ListManagedDriversAsync(either.Token);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
         {

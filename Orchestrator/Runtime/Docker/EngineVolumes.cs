@@ -26,15 +26,14 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         ];
     }
 
-    /// <summary>Volume drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
+    /// <summary>Volume and log drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
     public async Task<ImmutableArray<string>> ListManagedDriversAsync(CancellationToken ct)
     {
-        await using var stream = await client.OpenAsync(
-            $"plugins?filters={Filters.Write(("capability", ["volumedriver"]))}", ct);
+        await using var stream = await client.OpenAsync("plugins", ct);
         try
         {
             var plugins = await JsonSerializer.DeserializeAsync(stream, EngineJson.Default.ManagedPluginArray, ct);
-            return [.. (plugins ?? []).Where(plugin => plugin.Enabled).Select(plugin => $"Volume/{plugin.Name}")];
+            return [.. (plugins ?? []).Where(plugin => plugin.Enabled).SelectMany(plugin => plugin.Drivers())];
         }
         catch (Exception e) when (e is IOException or JsonException)
         {
@@ -187,4 +186,18 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     }
 }
 
-internal sealed record ManagedPlugin(string Name, bool Enabled);
+internal sealed record ManagedPlugin(string Name, bool Enabled, ManagedPluginConfig? Config = null)
+{
+    /// <summary>In the form of <see cref="NodeDescription.Plugins"/>.</summary>
+    public IEnumerable<string> Drivers() => (Config?.Interface?.Types ?? []).Select(type => type?.Split('/')[0] switch
+    {
+        "docker.volumedriver" => $"Volume/{Name}",
+        "docker.logdriver" => $"Log/{Name}",
+        _ => null,
+    }).OfType<string>();
+}
+
+internal sealed record ManagedPluginConfig(ManagedPluginInterface? Interface = null);
+
+/// <param name="Types">such as <c>docker.logdriver/1.0</c></param>
+internal sealed record ManagedPluginInterface(string?[]? Types = null);

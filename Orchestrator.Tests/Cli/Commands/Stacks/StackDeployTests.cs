@@ -29,7 +29,7 @@ public sealed class StackDeployTests
     private const string Placed = """{"Tasks":1,"Placed":1}""";
 
     private static readonly string[] Reads =
-        ["GET", "POST /swarmnet/v1/explain/services", "POST /swarmnet/v1/services/web1/changes", "POST /swarmnet/v1/services/db1/changes"];
+        ["GET", "POST /swarmnet/v1/admission/review", "POST /swarmnet/v1/explain/services", "POST /swarmnet/v1/services/web1/changes", "POST /swarmnet/v1/services/db1/changes"];
 
     private FakeDaemon daemon = null!;
     private StackFolder folder = null!;

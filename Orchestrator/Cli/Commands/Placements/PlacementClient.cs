@@ -21,10 +21,10 @@ internal static class PlacementClient
         api.GetAsync(Explain + ApiQuery.Path("nodes", name), () => WireJson.Default.NodeExplanationDto, ct);
 
     public static Task<PlacementPlanDto> PlanPlacementAsync(
-        this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
+        this ApiClient api, ServiceSpecDto spec, bool skipsAdmission, CancellationToken ct) =>
         api.PostAsync(
-            $"{Explain}/services", ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto,
-            ct);
+            ApiQuery.With($"{Explain}/services", ("skipAdmission", skipsAdmission ? "1" : null)),
+            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto, ct);
 
     public static Task<RebalanceDto> RebalanceAsync(
         this ApiClient api, RebalanceRequestDto request, CancellationToken ct) =>

@@ -54,6 +54,9 @@ internal static class TaskFileClient
             ApiQuery.With(PathOf(kind, name, "/rollback"), ("to", version is { } to ? Invariantly.Text(to) : null)),
             body: null, WireJson.Default.TaskFileCreateResponseDto, ct);
 
+    public static Task<SecretDriversDto> ListSecretDriversAsync(this ApiClient api, CancellationToken ct) =>
+        api.GetAsync("/swarmnet/v1/secret-drivers", () => ExtensionJson.Wire.SecretDriversDto, ct);
+
     public static JsonNode? ToJson(IReadOnlyList<FileVersionDto> value) =>
         JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListFileVersionDto);
 

@@ -17,26 +17,30 @@ internal static class TaskFileCreate
                 $"swarmnet {word} create my_{word} ./file.txt",
                 $"printf '%s' \"$VALUE\" | swarmnet {word} create --label team=a my_{word} -",
             ],
-            Usage = $"{word.ToUpperInvariant()} FILE|-",
-            MinArguments = 2,
+            Usage = kind == TaskFileClient.Secret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
+            MinArguments = kind == TaskFileClient.Secret ? 1 : 2,
             MaxArguments = 2,
             Flags =
             [
                 Flag.List("--label", "Label, key=value", alias: "-l"),
                 Flag.Text("--template-driver", "golang: expand templates such as {{.Service.Name}}", "driver"),
+                .. DriverFlags.Of(kind),
             ],
         };
     }
 
     private static async Task<int> RunAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
+        var plugin = DriverFlags.Read(run, kind);
         var request = new TaskFileSpecDto
         {
             Name = run.Arguments[0],
             Labels = run.Map("--label"),
-            Data = await ReadAsync(run, kind.Word, run.Arguments[1], ct),
+            Driver = plugin,
             Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
         };
+        if (plugin is null)
+            request.Data = await ReadAsync(run, kind.Word, run.Arguments[1], ct);
         var answer = await run.Api.CreateFileAsync(kind, request, ct);
         run.Out.WriteLine(answer.Id);
         return ExitCode.Ok;

@@ -32,6 +32,8 @@ internal static class TaskFileInspect
         text.Line("ID", file.Id);
         text.Line("Name", file.Spec.Name);
         text.Map("Labels", file.Spec.Labels);
+        text.Line("Driver", file.Spec.Driver?.Name);
+        text.Map("Driver options", file.Spec.Driver?.Options);
         text.Line("Template driver", file.Spec.Templating?.Name);
         text.Line("Created", Ages.Ago(file.CreatedAt, run.Now));
         text.Line("Updated", Ages.Ago(file.UpdatedAt, run.Now));

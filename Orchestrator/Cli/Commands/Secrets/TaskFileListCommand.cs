@@ -6,7 +6,7 @@ namespace Orchestrator.Cli.Commands.Secrets;
 
 internal static class TaskFileListCommand
 {
-    /// <summary>As docker has them; no secret here has a driver.</summary>
+    /// <summary>The same as Docker's.</summary>
     private static readonly string[] OfSecrets = ["ID", "Name", "Driver", "CreatedAt", "UpdatedAt"];
 
     private static readonly string[] OfConfigs = ["ID", "Name", "CreatedAt", "UpdatedAt"];

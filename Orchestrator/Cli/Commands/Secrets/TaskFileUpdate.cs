@@ -6,10 +6,15 @@ namespace Orchestrator.Cli.Commands.Secrets;
 /// <summary>Makes new versions of secrets and configs: of a file, or of an older version.</summary>
 internal static class TaskFileUpdate
 {
+    private const string Refresh = "--refresh";
+
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word;
+        var (word, isSecret) = (kind.Word, kind == TaskFileClient.Secret);
+        Option[] refresh = isSecret
+            ? [Flag.Switch(Refresh, "Keep the driver, and replace the tasks so that they get new values")]
+            : [];
         return new(
             $"{word} update", $"Create a new version of a {word} and roll it out to the services that use it.",
             (run, ct) => UpdateAsync(run, kind, ct))
@@ -19,15 +24,15 @@ internal static class TaskFileUpdate
                 $"swarmnet {word} update my_{word} ./file.txt",
                 $"printf '%s' \"$VALUE\" | swarmnet {word} update my_{word} -",
             ],
-            Usage = $"{word.ToUpperInvariant()} FILE|-",
-            MinArguments = 2,
+            Usage = isSecret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
+            MinArguments = isSecret ? 1 : 2,
             MaxArguments = 2,
             Completes = kind,
             Flags =
             [
                 Flag.List("--label", "Label, key=value; replaces all existing labels", alias: "-l"),
                 Flag.Text("--template-driver", "golang: expand templates; \"\": disable templates", "driver"),
-                DryRunFlag,
+                .. DriverFlags.Of(kind), .. refresh, DryRunFlag,
             ],
         };
     }
@@ -56,12 +61,18 @@ internal static class TaskFileUpdate
 
     private static async Task<int> UpdateAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
+        var refreshes = kind == TaskFileClient.Secret && run.IsOn(Refresh);
         var request = new TaskFileSpecDto
         {
             Labels = run.Map("--label"),
-            Data = await TaskFileCreate.ReadAsync(run, kind.Word, run.Arguments[1], ct),
+            Driver = DriverFlags.Read(run, kind, refreshes ? Refresh : null),
             Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
         };
+        if (run.Arguments.Count > 1)
+            request.Data = await TaskFileCreate.ReadAsync(run, kind.Word, run.Arguments[1], ct);
+        if (refreshes && (await run.Api.InspectFileAsync(kind, run.Arguments[0], ct)).Read().Spec.Driver is null)
+            throw new CliException(
+                ExitCode.Failed, $"secret {run.Arguments[0]} has no driver", null, "Name a file with the new data.");
         return await MakeAsync(run, kind, name => run.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
     }
 

@@ -48,21 +48,31 @@ internal static class ServiceClient
 
     /// <summary>Reports what an update to the given spec would change.</summary>
     public static Task<ServiceChangeDto> CompareServiceAsync(
-        this ApiClient api, ServiceDto service, CancellationToken ct) =>
+        this ApiClient api, ServiceDto service, bool skipsAdmission, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.Path(Extensions, service.Id, "/changes"),
+            ApiQuery.With(
+                ApiQuery.Path(Extensions, service.Id, "/changes"), ("skipAdmission", skipsAdmission ? "1" : null)),
             ApiBody.Of(service.Spec, WireJson.Default.ServiceSpecDto), WireJson.Default.ServiceChangeDto, ct);
+
+    /// <summary>Has the admission plugins review a spec whose networks, secrets and configs need not exist.</summary>
+    public static Task<AdmissionReviewDto> ReviewServiceAsync(
+        this ApiClient api, ServiceSpecDto spec, string? newNamespace, CancellationToken ct) =>
+        api.PostAsync(
+            ApiQuery.With("/swarmnet/v1/admission/review", ("newNamespace", newNamespace)),
+            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), ExtensionJson.Wire.AdmissionReviewDto, ct);
 
     public static Task PromoteUpdateAsync(this ApiClient api, ServiceDto service, CancellationToken ct) =>
         api.PostAsync(ActionPath(service, "/promote"), body: null, ct);
 
-    public static Task AbortUpdateAsync(this ApiClient api, ServiceDto service, CancellationToken ct) =>
-        api.PostAsync(ActionPath(service, "/abort"), body: null, ct);
+    public static Task<ServiceUpdateResponseDto?> AbortUpdateAsync(
+        this ApiClient api, ServiceDto service, CancellationToken ct) =>
+        api.PostOptionalAsync(ActionPath(service, "/abort"), WireJson.Default.ServiceUpdateResponseDto, ct);
 
-    public static Task RollBackServiceAsync(
+    public static Task<ServiceUpdateResponseDto?> RollBackServiceAsync(
         this ApiClient api, ServiceDto service, ulong revision, CancellationToken ct) =>
-        api.PostAsync(
-            ApiQuery.With(ActionPath(service, "/rollback"), ("to", Invariantly.Text(revision))), body: null, ct);
+        api.PostOptionalAsync(
+            ApiQuery.With(ActionPath(service, "/rollback"), ("to", Invariantly.Text(revision))),
+            WireJson.Default.ServiceUpdateResponseDto, ct);
 
     public static Task RemoveServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path("services", name), ct);

@@ -26,7 +26,10 @@ internal static class ServiceDecision
     {
         ConvergenceOptions.Timeout(run);
         var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
-        await (isBack ? run.Api.AbortUpdateAsync(service, ct) : run.Api.PromoteUpdateAsync(service, ct));
+        if (isBack)
+            ServiceUpdateCalls.Warn(run, (await run.Api.AbortUpdateAsync(service, ct))?.Warnings);
+        else
+            await run.Api.PromoteUpdateAsync(service, ct);
         run.Out.WriteLine(run.Arguments[0]);
         return await ConvergenceOptions.WatchAsync(run, service.Id, isBack, ct);
     }

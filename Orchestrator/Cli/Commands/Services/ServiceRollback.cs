@@ -23,7 +23,7 @@ internal static class ServiceRollback
         var name = run.Arguments[0];
         var service = await NameSearch.ServiceAsync(run, name, ct);
         if (run.Count("--to") is { } revision)
-            await run.Api.RollBackServiceAsync(service, revision, ct);
+            ServiceUpdateCalls.Warn(run, (await run.Api.RollBackServiceAsync(service, revision, ct))?.Warnings);
         else
             await ServiceUpdateCalls.UpdateAsync(run, service, rollback: true, auth: null, ct);
         run.Out.WriteLine(name);

@@ -29,7 +29,8 @@ internal static class ServiceUpdateCalls
     public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(service.Spec, ct);
-        var plan = await WithPublishHintAsync(service.Spec, () => run.Api.CompareServiceAsync(service, ct));
+        var plan = await WithPublishHintAsync(
+            service.Spec, () => run.Api.CompareServiceAsync(service, skipsAdmission: false, ct));
         Warn(run, plan.Warnings);
         return plan;
     }
@@ -38,12 +39,12 @@ internal static class ServiceUpdateCalls
     public static async Task<PlacementPlanDto> PlanAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(spec, ct);
-        var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, ct));
+        var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, skipsAdmission: false, ct));
         Warn(run, plan.Warnings);
         return plan;
     }
 
-    private static void Warn(Invocation run, IReadOnlyList<string>? warnings)
+    public static void Warn(Invocation run, IReadOnlyList<string>? warnings)
     {
         foreach (var warning in warnings ?? [])
             run.Error.WriteLine($"Warning: {warning}");

@@ -202,7 +202,8 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
             catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
             {
                 var current = await NameSearch.ServiceAsync(run, service.Id, ct);
-                var difference = await run.Api.CompareServiceAsync(current with { Spec = step.Before!.Spec }, ct);
+                var difference = await run.Api.CompareServiceAsync(
+                    current with { Spec = step.Before!.Spec }, skipsAdmission: true, ct);
                 if (difference.Changes.Count > 0)
                     throw;
                 service = current with { Spec = service.Spec };
@@ -222,6 +223,7 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
     {
         var now = await NameSearch.ServiceAsync(run, wanted.Id, ct);
         var service = now with { Spec = wanted.Spec };
-        return (await run.Api.CompareServiceAsync(service, ct)).Changes.Count > 0 ? service : null;
+        var difference = await run.Api.CompareServiceAsync(service, skipsAdmission: true, ct);
+        return difference.Changes.Count > 0 ? service : null;
     }
 }

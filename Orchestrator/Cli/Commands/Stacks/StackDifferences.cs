@@ -35,7 +35,8 @@ internal static class StackDifferences
         foreach (var step in steps.Services.Where(step => step.IsChange))
         {
             Write(output, step);
-            foreach (var warning in step.Change?.Warnings ?? step.Placement?.Warnings ?? [])
+            foreach (var warning in (step.Change?.Warnings ?? step.Placement?.Warnings ?? [])
+                .Concat(step.PluginWarnings))
                 output.WriteLine($"    warning: {warning}");
         }
         output.WriteLine(Sum(steps));

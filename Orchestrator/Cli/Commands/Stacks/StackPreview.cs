@@ -17,13 +17,14 @@ internal static class StackPreview
     public static async Task<StackSteps> MakeAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
         var state = await StackState.ReadAsync(run, plan, prunes, ct);
-        return await CheckAsync(run, plan, state, StackSteps.Between(plan, state, prunes), ct);
+        return await CheckAsync(run, plan, state, StackSteps.Between(plan, state, prunes), newNamespace: null, ct);
     }
 
+    /// <param name="newNamespace">null unless the stack's namespace is still to be created</param>
     /// <returns>the steps with their images and the managers' responses</returns>
     /// <inheritdoc cref="MakeAsync"/>
     public static async Task<StackSteps> CheckAsync(
-        Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
+        Invocation run, StackPlan plan, StackState state, StackSteps steps, string? newNamespace, CancellationToken ct)
     {
         var conflicts = StackConflicts.Of(plan, state, steps).ToLookup(problem => problem.IsError);
         ComposeFiles.Tell(run, conflicts[false]);
@@ -32,6 +33,7 @@ internal static class StackPreview
         RefuseConflicts(plan, [.. StackRoutes.Conflicts(plan, steps)]);
         if (StackConflicts.FilesInUse(state, steps) is [_, ..] used)
             throw StackConflicts.StillNeeded(used);
+        await StackAdmission.RequireDriversAsync(run, plan, steps, ct);
         var services = ImmutableArray.CreateBuilder<ServiceStep>(steps.Services.Length);
         var refusals = new List<ComposeProblem>();
         var exitCode = ExitCode.Ok;
@@ -52,7 +54,7 @@ internal static class StackPreview
             throw ComposeFiles.Refusal(exitCode, refusals, plan.IsFromManifests);
         steps = steps with { Services = services.ToImmutable() };
         RefuseConflicts(plan, [.. StackConflicts.Deadlocks(plan, steps)]);
-        return steps;
+        return await StackAdmission.ReviewAsync(run, plan, steps, newNamespace, ct);
     }
 
     private static void RefuseConflicts(StackPlan plan, List<ComposeProblem> conflicts)
@@ -71,9 +73,10 @@ internal static class StackPreview
         try
         {
             if (step.Before is null)
-                return step with { Placement = await run.Api.PlanPlacementAsync(known, ct) };
+                return step with { Placement = await run.Api.PlanPlacementAsync(known, skipsAdmission: true, ct) };
             var change = DeferredLabels.Restore(
-                await run.Api.CompareServiceAsync(step.Before with { Spec = known }, ct), known, step);
+                await run.Api.CompareServiceAsync(step.Before with { Spec = known }, skipsAdmission: true, ct),
+                known, step);
             var unknown = Unknown(step.Wanted, steps).ToImmutableArray();
             return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
         }

@@ -16,7 +16,7 @@ internal static class StackRoutes
     public static IEnumerable<ComposeProblem> Conflicts(StackPlan plan, StackSteps steps) =>
         plan.Services.Zip(steps.Services).SelectMany(
             pair => OfPorts(pair.Second, steps).Concat(OfTlsMode(pair.Second, steps))
-                .Concat(OfCertificates(pair.Second, steps)).Take(1),
+                .Concat(OfCertificates(pair.Second, steps)).Concat(OfDrivers(pair.Second, steps)).Take(1),
             (pair, text) => StackConflicts.Error(pair.First, text));
 
     private static IEnumerable<string> OfPorts(ServiceStep step, StackSteps steps) =>
@@ -45,6 +45,14 @@ internal static class StackRoutes
         where names.Length > 0 && !names.Any(name => DomainName.Covers(name, host))
         select $"the new certificate in secret {secret.Name} is not valid for {host}, which the service has until it "
             + "is updated: give the secret a new name, so that the domains and the certificate change together";
+
+    private static IEnumerable<string> OfDrivers(ServiceStep step, StackSteps steps) =>
+        from secret in steps.Secrets
+        where secret.Wanted?.Driver is not null
+        from spec in new[] { step.Wanted, step.Before?.Spec }.OfType<ServiceSpecDto>()
+        where Uses(spec, secret)
+            || GatewayOptions.BasicAuth.Read(spec.Labels).Equals(secret.Name, StringComparison.OrdinalIgnoreCase)
+        select $"the gateway needs secret {secret.Name}, but a driver provides values only to tasks";
 
     private static bool ChangesTlsMode(ServiceStep step) => step.Before is { } before
         && GatewayOptions.Tls.Read(before.Spec.Labels) != GatewayOptions.Tls.Read(step.Wanted.Labels);

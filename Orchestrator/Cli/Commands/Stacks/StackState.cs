@@ -129,6 +129,9 @@ internal sealed record StackState
     private static async Task<bool> HasAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
+        if ((wanted.Driver ?? secret.Spec.Driver) is not null)
+            return wanted.Driver?.Name == secret.Spec.Driver?.Name
+                && StackSteps.IsSame(wanted.Driver?.Options, secret.Spec.Driver?.Options);
         // Without the label the secret is not empty, and the daemon takes empty data as omitted.
         if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;

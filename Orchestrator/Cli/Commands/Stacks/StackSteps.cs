@@ -127,7 +127,7 @@ internal sealed record StackSteps
                 : FileStepKind.Label,
         });
 
-    private static bool IsSame(
+    public static bool IsSame(
         IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
         (first ?? ImmutableDictionary<string, string>.Empty).ToHashSet()
             .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
@@ -199,6 +199,8 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
 
     /// <summary>The services that <see cref="InTheWay"/> is about.</summary>
     public ImmutableArray<string> WaitsFor { get; init; } = [];
+
+    public IReadOnlyList<string> PluginWarnings { get; init; } = [];
 
     public string Name => Wanted.Name ?? "";
 

@@ -63,7 +63,8 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
                 ExitCode.Conflict, $"the quota of namespace {name} would be exceeded, so nothing was sent",
                 $"{Invariantly.Text((ulong)replicas)} replicas are requested, and {Invariantly.Text((ulong)limit)} "
                 + "tasks are allowed");
-        steps = await StackPreview.CheckAsync(In(Exists(name) ? name : Default), plan, state, steps, ct);
+        steps = await StackPreview.CheckAsync(
+            In(Exists(name) ? name : Default), plan, state, steps, Exists(name) ? null : name, ct);
         return new NamespaceStep(name, !Exists(name), change == new QuotaDto() ? null : change, steps);
 
         static long? Changed(long? wanted, long? limit) => wanted == (limit ?? -1) ? null : wanted;
