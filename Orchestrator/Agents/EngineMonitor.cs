@@ -142,7 +142,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
-            | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers
+            | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers | AgentAbilities.Plugins
             | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),

@@ -14,6 +14,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
 
     private readonly TaskCompletionSource _hello = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SessionTokens _tokens = new(session.Node, context.Outside.ApiHosts);
+    private readonly SessionPlugins _plugins = new();
     private NodeDescription _description = new();
     private SessionFiles _files = new([]);
     private AssignmentView _view = AssignmentView.Nothing;
@@ -79,6 +80,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
                 await SendAssignmentsAsync(table.State, ct);
                 await SendProvidedAsync(secrets, table.State, ct);
                 await SendVolumeRemovalsAsync(table.State, ct);
+                if (_plugins.Next(table.State, Volatile.Read(ref _description).Abilities) is { } plugins)
+                    await session.Outbound.Writer.WriteAsync(plugins, ct);
             }
             await using var renewal = _tokens.WakeAtRenewal(context.Outside.Time, session.Nudge);
             await session.NudgedAsync(ct);

@@ -237,7 +237,7 @@ internal sealed class PluginReviewTests : RouteFixture
             await http.Response.WriteAsync("""{"Id":"c1","Name":"/box","HostConfig":{"Memory":7}}""");
         });
         await using var taskSocket = WebServer.Create(NullLoggerFactory.Instance, new ApiAuthenticator(Host.Context), kestrel =>
-            kestrel.Listen(IPAddress.Loopback, 0, options => options.Use(RawConnection.Middleware(ApiSocketKind.KIND, TimeProvider.System))));
+            kestrel.Listen(IPAddress.Loopback, 0, options => options.Use(RawConnection.Middleware(ApiSocketKind.Task, TimeProvider.System))));
         ApiApplication.Map(taskSocket, Host.Context, TimeProvider.System);
         try
         {

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Orchestrator.Agents.Sampling;
 using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
+using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
@@ -117,6 +118,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     break;
                 case VolumeRemovalSet set:
                     context.Volumes.Take(set);
+                    break;
+                case PluginSet set:
+                    (agent.Plugins as PluginHost)?.Assign(set.Plugins);
                     break;
                 case StatusReceipt receipt:
                     context.Outbox.Acknowledge(receipt.Number);
