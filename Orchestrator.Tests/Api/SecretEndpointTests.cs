@@ -57,7 +57,7 @@ public sealed class SecretEndpointTests
     [TestCase(""" "Name":"a." """, 400, "invalid name")]
     [TestCase(""" "Name":"a","Data":"" """, 400, "secret data must be larger than 0 and less than 512000 bytes")]
     [TestCase(""" "Name":"a","Data":"no base64!" """, 400, "invalid JSON: Data has a value of the wrong type")]
-    [TestCase(""" "Name":"a","Driver":{"Name":"vault"} """, 400, "Driver: no secret provider plugin named 'vault' is enabled")]
+    [TestCase(""" "Name":"a","Driver":{"Name":"vault"} """, 400, "Data: a secret with a driver gets its value from the plugin")]
     [TestCase(""" "Name":"a","Templating":{"Name":"jinja"} """, 400, "Templating: unknown driver 'jinja', expected golang")]
     [TestCase(""" "Name":"Taken" """, 409, "secret Taken already exists")]
     [TestCase(""" "Name":"a","Labels":{"":"x"} """, 400, "Labels: a label has no name")]

@@ -72,7 +72,7 @@ function commandOf(plugin, action, values) {
             setting.Secret ? `--from-file=${setting.Name}=FILE` : `${setting.Name}=${values[fieldName(setting)]}`,
         ),
         ...unset.map(name => `--unset=${name}`),
-        ...(timeout ? [`--timeout=${timeout / 1e6}ms`] : []),
+        ...(timeout ? [`--call-timeout=${timeout / 1e6}ms`] : []),
         ...(onFailure ? [`--on-failure=${onFailure}`] : []),
     ];
     return action === 'set' && words.length === 0 ? null : ['plugin', action, plugin.Name, ...words];

@@ -263,6 +263,10 @@ internal sealed class PluginReviewTests : RouteFixture
 
 public sealed class ReviewFormatTests
 {
+    private static readonly PluginRedaction Redaction = new(
+        new PluginManifest { Name = "policy" },
+        new PluginRecord { Name = "policy", Settings = StringMap.Empty.Add("token", "hunter2"), SecretSettings = ["token"] });
+
     [TestCase("""{"HostConfig":{},"hostConfig":{}}""", "given twice")]
     [TestCase("""{"Privileged":true}""", "belongs in HostConfig")]
     [TestCase("""{"HostConfig":{"Bind\u017f":[]}}""", "not ASCII")]
@@ -280,12 +284,12 @@ public sealed class ReviewFormatTests
 
     [TestCase(""), TestCase("true"), TestCase("{}"), TestCase("""{"allowed":1}"""), TestCase("""{"allowed":false,"allowed":true}""")]
     public void A_response_without_one_Boolean_is_no_verdict(string body) =>
-        Assert.That(PluginVerdict.Parse(Encoding.UTF8.GetBytes(body)), Is.Null);
+        Assert.That(PluginVerdict.Parse(Encoding.UTF8.GetBytes(body), Redaction), Is.Null);
 
-    [TestCase("\"a\\u001b[2Jb\"", "a [2Jb"), TestCase("7", ""), TestCase("\"\\ud800\"", "")]
+    [TestCase("\"a\\u001b[2Jb\"", "a [2Jb"), TestCase("\"bad hunter2\"", "bad ***"), TestCase("7", ""), TestCase("\"\\ud800\"", "")]
     public void A_refusal_stands_whatever_its_reason_is(string reason, string shown)
     {
-        var verdict = PluginVerdict.Parse(Encoding.UTF8.GetBytes($$"""{"allowed":false,"reason":{{reason}}}"""))!;
+        var verdict = PluginVerdict.Parse(Encoding.UTF8.GetBytes($$"""{"allowed":false,"reason":{{reason}}}"""), Redaction)!;
         Assert.That((verdict.IsAllowed, verdict.Reason), Is.EqualTo((false, shown)));
     }
 
@@ -297,7 +301,7 @@ public sealed class ReviewFormatTests
         {
             var body = """{"allowed":false,"reason":"no","warnings":["a",1]}"""u8.ToArray();
             body[random.Next(body.Length)] = (byte)random.Next(256);
-            Assert.That(PluginVerdict.Parse(body)?.IsAllowed, Is.Not.True);
+            Assert.That(PluginVerdict.Parse(body, Redaction)?.IsAllowed, Is.Not.True);
         }
     }
 }

@@ -80,8 +80,9 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
         try
         {
             var response = await manager.Plugins.CallAsync(plugin, call, ct);
+            var redaction = new PluginRedaction(new PluginManifest { Name = plugin.Name }, plugin);
             return response.IsSuccess
-                ? new Outcome(plugin, PluginVerdict.Parse(response.Body),
+                ? new Outcome(plugin, PluginVerdict.Parse(response.Body, redaction),
                     "its response is not a JSON object with \"allowed\": true or false")
                 : new Outcome(plugin, null, response.Error);
         }

@@ -1,15 +1,16 @@
 using System.Text.Json;
+using Orchestrator.Plugins;
 
 namespace Orchestrator.Api.Reviews;
 
 /// <summary>An admission plugin's response. Its texts are safe to print. Pure.</summary>
 internal sealed record PluginVerdict(bool IsAllowed, string Reason, ImmutableArray<string> Warnings)
 {
-    public const int MaxTextLength = 1000;
-    public const int MaxWarnings = 10;
+    private const int MaxTextLength = 1000;
+    private const int MaxWarnings = 10;
 
     /// <returns>null unless the body is a JSON object with a Boolean <c>allowed</c></returns>
-    public static PluginVerdict? Parse(ReadOnlyMemory<byte> body)
+    public static PluginVerdict? Parse(ReadOnlyMemory<byte> body, PluginRedaction redaction)
     {
         try
         {
@@ -20,9 +21,10 @@ internal sealed record PluginVerdict(bool IsAllowed, string Reason, ImmutableArr
                 return null;
             return new PluginVerdict(
                 allowed.GetBoolean(),
-                root.TryGetProperty("reason", out var reason) ? LineOf(reason) : "",
+                root.TryGetProperty("reason", out var reason) ? LineOf(reason, redaction) : "",
                 root.TryGetProperty("warnings", out var list) && list.ValueKind == JsonValueKind.Array
-                    ? [.. list.EnumerateArray().Select(LineOf).Where(line => line.Length > 0).Take(MaxWarnings)]
+                    ? [.. list.EnumerateArray().Take(MaxWarnings).Select(item => LineOf(item, redaction))
+                        .Where(line => line.Length > 0)]
                     : []);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -32,13 +34,11 @@ internal sealed record PluginVerdict(bool IsAllowed, string Reason, ImmutableArr
     }
 
     /// <summary>A text that is not valid Unicode is dropped: it must not turn a refusal into a failure.</summary>
-    private static string LineOf(JsonElement value)
+    private static string LineOf(JsonElement value, PluginRedaction redaction)
     {
         try
         {
-            var text = value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
-            return string.Concat(text.EnumerateRunes().Take(MaxTextLength)
-                .Select(rune => System.Text.Rune.IsControl(rune) ? " " : rune.ToString())).Trim();
+            return value.ValueKind == JsonValueKind.String ? redaction.Clean(value.GetString()!, MaxTextLength) : "";
         }
         catch (InvalidOperationException)
         {

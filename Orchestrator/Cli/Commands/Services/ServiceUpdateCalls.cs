@@ -39,7 +39,7 @@ internal static class ServiceUpdateCalls
     public static async Task<PlacementPlanDto> PlanAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(spec, ct);
-        var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, skipsAdmission: false, ct));
+        var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, ct));
         Warn(run, plan.Warnings);
         return plan;
     }
