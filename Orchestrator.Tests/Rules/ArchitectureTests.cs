@@ -42,7 +42,7 @@ public sealed class ArchitectureTests
             "Primitives", "Utilization", "Plugins",
         ],
         ["Configuration"] = ["Api", "Cli", "Consensus", "Model", "Registries", "Primitives"],
-        ["Infrastructure"] = ["Configuration", "Api", "Model", "Security", "Primitives"],
+        ["Infrastructure"] = ["Configuration", "Api", "Plugins", "Model", "Security", "Primitives"],
         ["WebUi"] = ["Infrastructure", "Configuration", "Api", "Cli", "Model", "Security", "Primitives"],
         ["Roles"] = BelowRoles,
         ["Recovery"] = ["Roles", .. BelowRoles],

@@ -22,6 +22,7 @@ using Orchestrator.Api.Networks;
 using Orchestrator.Api.Nodes;
 using Orchestrator.Api.Oidc;
 using Orchestrator.Api.Placements;
+using Orchestrator.Api.Plugins;
 using Orchestrator.Api.Quotas;
 using Orchestrator.Api.Secrets;
 using Orchestrator.Api.ServiceAccounts;
@@ -109,6 +110,7 @@ public static class ApiApplication
         new WebUiTokenEndpoints(context).Map(app);
         new EventWebhookEndpoints(context).Map(app);
         new DeployWebhookEndpoints(context).Map(app);
+        new PluginEndpoints(context).Map(app);
         new IdentityEndpoint(context).Map(app);
         new AuditEndpoint(context).Map(app);
         new UserEndpoints(context).Map(app);

@@ -16,7 +16,7 @@ public sealed class LogLevels
     private static readonly ImmutableArray<string> Areas =
     [
         "agents", "api", "consensus", "dispatching", "hosting", Http, "managers", "networking", "orchestration",
-        "runtime",
+        "plugins", "runtime",
     ];
 
     /// <summary>The area <c>hosting</c> also covers these modules.</summary>

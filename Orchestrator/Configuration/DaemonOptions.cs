@@ -30,7 +30,8 @@ public sealed record DaemonOptions
     /// <summary>Every setting's name, as flag, in the environment and in the file.</summary>
     public static ImmutableArray<string> Names { get; } =
     [
-        "data-dir", "socket", "hosts", "metrics-addr", "hook-addr", "ui-addr", "ui-url", "tls-cert", "tls-key",
+        "data-dir", "plugin-dir",
+        "socket", "hosts", "metrics-addr", "hook-addr", "ui-addr", "ui-url", "tls-cert", "tls-key",
         "listen-addr", "advertise-addr", "hostname", "runtime", "docker-host", "engine-labels", "reserve",
         "generic-resources", "insecure-registries", "log-level", "log-format",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
@@ -38,6 +39,8 @@ public sealed record DaemonOptions
     ];
 
     public string DataDirectory { get; init; } = "/var/lib/swarmnet";
+
+    public string PluginDirectory { get; init; } = "/etc/swarmnet/plugins";
 
     public string SocketPath { get; init; } = "/run/swarmnet/swarmnet.sock";
 
@@ -130,6 +133,7 @@ public sealed record DaemonOptions
         var options = new DaemonOptions
         {
             DataDirectory = Path.GetFullPath(One(sources, "data-dir") ?? defaults.DataDirectory),
+            PluginDirectory = Path.GetFullPath(One(sources, "plugin-dir") ?? defaults.PluginDirectory),
             SocketPath = Path.GetFullPath(OptionValues.UnixPath(One(sources, "socket") ?? defaults.SocketPath)),
             TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
             TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],

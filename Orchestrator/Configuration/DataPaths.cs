@@ -13,6 +13,8 @@ internal sealed record DataPaths(string Root)
 
     public string Agent => Path.Combine(Root, "agent");
 
+    public string PluginSockets => Path.Combine(Root, "plugins");
+
     /// <summary>Kept when the node leaves its cluster.</summary>
     public string Audit => Path.Combine(Root, "audit");
 

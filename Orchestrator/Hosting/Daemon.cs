@@ -6,6 +6,7 @@ using Orchestrator.Consensus.Log;
 using Orchestrator.Hosting.Systemd;
 using Orchestrator.Infrastructure;
 using Orchestrator.NodeMembership;
+using Orchestrator.Plugins;
 using Orchestrator.Roles;
 using Orchestrator.Security;
 using Orchestrator.Security.Audit;
@@ -53,6 +54,10 @@ internal sealed partial class Daemon(HostContext context)
     {
         var directory = DataPaths.Create(context.Options.DataDirectory);
         using var onlyOne = DirectoryLock.Acquire(directory);
+        await using var plugins = new PluginHost(
+            new(context.Options.PluginDirectory, new DataPaths(directory).PluginSockets, context.Options.Hostname),
+            context.Time, context.Logging.CreateLogger<PluginHost>());
+        context = context with { Plugins = plugins };
         await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
         auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();
@@ -61,6 +66,7 @@ internal sealed partial class Daemon(HostContext context)
         await sockets.OpenAsync(context);
         await using var node = new LocalNode(context);
         node.Api.Audit = context.Audit;
+        node.Api.Plugins = plugins;
         await node.ResumeAsync();
         await using var server = await ApiServer.StartAsync(context, node.Api, sockets);
         await using var metrics = await MetricsServer.StartAsync(context, node.Api);

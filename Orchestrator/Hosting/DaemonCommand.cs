@@ -16,6 +16,8 @@ internal static class DaemonCommand
         {
             ["data-dir"] = SettingFlag(FlagSection.General, "--data-dir", "path",
                 "Data directory (default /var/lib/swarmnet)"),
+            ["plugin-dir"] = SettingFlag(FlagSection.General, "--plugin-dir", "path",
+                "Directory with one folder for each plugin (default /etc/swarmnet/plugins)"),
             ["socket"] = SettingFlag(FlagSection.Listeners, "--socket", "path",
                 "Unix socket of the API (default /run/swarmnet/swarmnet.sock)"),
             ["hosts"] = SettingFlag(FlagSection.Listeners, "--host", "address",

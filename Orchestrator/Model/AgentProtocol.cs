@@ -207,6 +207,9 @@ public sealed record TaskFileSet : ManagerMessage
 
     /// <summary>No task of the node needs them any more: to be forgotten.</summary>
     [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
+
+    /// <summary>Sent after their tasks. Only for agents with <see cref="AgentAbilities.SecretDrivers"/>.</summary>
+    [Key(2)] public ImmutableArray<ProvidedSecret> Provided { get; init; } = [];
 }
 
 /// <summary>What is in a secret or config: never logged, and kept in memory only.</summary>
@@ -219,6 +222,9 @@ public sealed record TaskFileContent
 
     /// <summary>The data holds templates, which are filled in for each task.</summary>
     [Key(2)] public bool IsTemplate { get; init; }
+
+    /// <summary>If not empty, the name of a plugin: there is no data, and each task gets its own value.</summary>
+    [Key(3)] public string Driver { get; init; } = "";
 }
 
 /// <summary>Every report up to this number is durable; the agent may forget those statuses.</summary>

@@ -191,6 +191,9 @@ public enum AgentAbilities
 
     /// <summary>It runs plugins, and reports those that are installed.</summary>
     Plugins = 4194304,
+
+    /// <summary>It waits for the values of secrets with a driver; else tasks would get empty files.</summary>
+    SecretDrivers = 8388608,
 }
 
 public enum NodeState

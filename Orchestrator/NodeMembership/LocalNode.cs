@@ -409,6 +409,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
     {
         History = manager.Role.History,
+        Plugins = _context.Plugins,
         Stats = manager.Output,
         Streams = manager.Streams,
         Usage = manager.Usage,

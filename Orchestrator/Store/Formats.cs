@@ -104,7 +104,8 @@ public static class Formats
     internal static int OfVolume(Volume volume) =>
         volume.Hold is not null || volume.IsIncomplete || volume.Origin.Length > 0 ? Pods : Volumes;
 
-    internal static int OfFile(TaskFile file) => TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
+    internal static int OfFile(TaskFile file) =>
+        file.Driver is not null ? Plugins : TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
 
     internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Networks : Volumes;
 

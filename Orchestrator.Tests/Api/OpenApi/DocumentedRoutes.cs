@@ -46,7 +46,7 @@ internal static class DocumentedRoutes
     [
         .. Services(), .. Placement(), .. Volumes(), .. VolumeMoveRoutes.Rows, .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
-        .. AccessRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
+        .. AccessRoutes.Rows, .. ExtensionRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
         .. PluginRouteRows.Rows,
         .. ServiceAccountRoutes.Rows, .. ServiceNameRouteRows.Rows, .. OidcRoutes.Rows, .. BackupRoutes.Rows,
     ];
@@ -79,7 +79,7 @@ internal static class DocumentedRoutes
         },
         new("POST /swarmnet/v1/services/{id}/changes", "planServiceUpdate", "Preview an update of a service")
         {
-            Parameters = [ServiceId],
+            Parameters = [ServiceId, ExtensionRoutes.SkipAdmission],
             Request = RouteBody.Of(WireJson.Default.ServiceSpecDto),
             Response = RouteBody.Of(WireJson.Default.ServiceChangeDto),
             Errors = [400, 404],
@@ -143,6 +143,7 @@ internal static class DocumentedRoutes
         },
         new("POST /swarmnet/v1/explain/services", "planService", "Preview the placement of a new service")
         {
+            Parameters = [ExtensionRoutes.SkipAdmission],
             Request = RouteBody.Of(WireJson.Default.ServiceSpecDto),
             Response = RouteBody.Of(WireJson.Default.PlacementPlanDto),
             Errors = [400],

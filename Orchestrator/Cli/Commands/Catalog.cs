@@ -10,6 +10,7 @@ using Orchestrator.Cli.Commands.Info;
 using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Placements;
+using Orchestrator.Cli.Commands.Plugins;
 using Orchestrator.Cli.Commands.Secrets;
 using Orchestrator.Cli.Commands.ServiceAccounts;
 using Orchestrator.Cli.Commands.ServiceNames;
@@ -90,6 +91,17 @@ internal static class Catalog
                     new("inspect", "Show the details of service names") { Build = ServiceNameCommands.BuildInspect },
                     new("update", "Change a service name") { Build = ServiceNameWriteCommands.BuildUpdate },
                     new("rm", "Remove service names") { Aliases = ["remove"], Build = ServiceNameCommands.BuildRemove },
+                ],
+            },
+            new("plugin", "Manage plugins", CommandTopic.Cluster)
+            {
+                Children =
+                [
+                    new("ls", "List plugins") { Aliases = ["list"], Build = PluginCommands.BuildList },
+                    new("inspect", "Show the details of plugins") { Build = PluginCommands.BuildInspect },
+                    new("enable", "Start a plugin") { Build = PluginUpdateCommands.BuildEnable },
+                    new("disable", "Stop plugins") { Build = PluginCommands.BuildDisable },
+                    new("set", "Change the settings of a plugin") { Build = PluginUpdateCommands.BuildSet },
                 ],
             },
             new("network", "Manage networks", CommandTopic.Resource)

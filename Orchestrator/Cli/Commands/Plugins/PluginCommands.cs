@@ -12,7 +12,8 @@ internal static class PluginCommands
     public static CliCommand BuildList() => new(
         "plugin ls", "List the plugins that are installed on any node or configured in the cluster.", ListAsync)
     {
-        Examples = ["swarmnet plugin ls"], Flags = [Flag.Format(), Flag.Quiet("Only print names")],
+        Examples = ["swarmnet plugin ls", "swarmnet plugin ls --engine"],
+        Flags = [EnginePluginList.CreateFlag(), Flag.Format(), Flag.Quiet("Only print names")],
     };
 
     public static CliCommand BuildInspect() => new(
@@ -45,6 +46,8 @@ internal static class PluginCommands
 
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {
+        if (run.IsOn(EnginePluginList.FlagName))
+            return await EnginePluginList.RunAsync(run, ct);
         var view = new ListView<ClusterPluginDto>(
             [
                 new("Name", "NAME", plugin => plugin.Name),
