@@ -22,9 +22,13 @@ internal static class PlacementClient
 
     public static Task<PlacementPlanDto> PlanPlacementAsync(
         this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
+        api.PlanPlacementAsync(spec, skipsAdmission: false, ct);
+
+    public static Task<PlacementPlanDto> PlanPlacementAsync(
+        this ApiClient api, ServiceSpecDto spec, bool skipsAdmission, CancellationToken ct) =>
         api.PostAsync(
-            $"{Explain}/services", ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto,
-            ct);
+            ApiQuery.With($"{Explain}/services", ("skipAdmission", skipsAdmission ? "1" : null)),
+            ApiBody.Of(spec, WireJson.Default.ServiceSpecDto), WireJson.Default.PlacementPlanDto, ct);
 
     public static Task<RebalanceDto> RebalanceAsync(
         this ApiClient api, RebalanceRequestDto request, CancellationToken ct) =>
