@@ -60,13 +60,13 @@ public sealed record CliContext
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: docker");
 
     /// <summary>Runs ssh with these arguments, and returns its standard input and output.</summary>
-    internal Func<IReadOnlyList<string>, Stream> StartSsh { get; private init; } = _ =>
+    internal Func<IReadOnlyList<string>, Stream> StartSsh { get; init; } = _ =>
         throw new CliException(ExitCode.Failed, "this command is not allowed to run programs: ssh");
 
     internal Func<string, PrivateFolder> OpenFolder { get; private init; } = path =>
         throw new CliException(ExitCode.Failed, $"this command is not allowed to use files: {path}");
 
-    internal Func<string, bool> PathExists { get; private init; } = _ => false;
+    internal Func<string, bool> PathExists { get; init; } = _ => false;
 
     /// <summary>The names of a folder's entries; null if the path is not a folder.</summary>
     internal Func<string, IReadOnlyList<string>?> ListFolder { get; init; } = _ => null;

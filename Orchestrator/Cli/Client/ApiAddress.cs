@@ -37,6 +37,10 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
     /// <summary>A <c>tcp://</c> address uses TLS only if a CA certificate is given.</summary>
     internal static bool RequiresTls(string text) => text.StartsWith(Tls, StringComparison.Ordinal);
 
+    /// <summary>The daemon of a host to which the caller already has a connection.</summary>
+    internal static ApiAddress Through(SshAddress host, HttpMessageHandler transport) =>
+        new(null, "swarmnet.localhost") { Ssh = host, Transport = transport };
+
     /// <exception cref="FormatException">not an address</exception>
     public static ApiAddress Parse(string text)
     {

@@ -12,13 +12,29 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
     /// <summary>The explicit socket keeps the remote user's current context out of the way.</summary>
     public IReadOnlyList<string> Arguments =>
     [
-        "-T", "-o", "ClearAllForwardings=yes", "-o", "RemoteCommand=none", .. Option("-l", User), .. Option("-p", Port),
-        "--", Host.Trim('[', ']'),
+        .. Login,
         "swarmnet", "--host", SocketPath is null ? ApiAddress.Default : $"unix://{SocketPath}", "system", "dial-stdio",
     ];
 
-    public override string ToString() =>
-        $"{Scheme}{(User is null ? "" : $"{User}@")}{Host}{(Port is null ? "" : $":{Port}")}{SocketPath}";
+    /// <summary>Starts a POSIX shell from any login shell. A dead connection is noticed within a minute.</summary>
+    public IReadOnlyList<string> ShellArguments =>
+        ["-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "ServerAliveCountMax=4", .. Login, "sh"];
+
+    /// <summary>The address without its scheme.</summary>
+    public string Destination =>
+        $"{(User is null ? "" : $"{User}@")}{Host}{(Port is null ? "" : $":{Port}")}{SocketPath}";
+
+    private string[] Login =>
+    [
+        "-T", "-o", "ClearAllForwardings=yes", "-o", "RemoteCommand=none", .. Option("-l", User), .. Option("-p", Port),
+        "--", Host.Trim('[', ']'),
+    ];
+
+    public override string ToString() => Scheme + Destination;
+
+    /// <summary>Like <see cref="Parse"/>, but the scheme is optional.</summary>
+    public static SshAddress ParseDestination(string text) =>
+        Parse(text.StartsWith(Scheme, StringComparison.Ordinal) ? text : Scheme + text);
 
     /// <exception cref="FormatException">not such an address</exception>
     public static SshAddress Parse(string text)

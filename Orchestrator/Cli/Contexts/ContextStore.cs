@@ -18,12 +18,17 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
     private static readonly TimeSpan LockInterval = TimeSpan.FromMilliseconds(50);
 
     /// <returns>null for a user without a home directory, and in the web UI</returns>
-    public static ContextStore? Find(CliContext context)
+    public static ContextStore? Find(CliContext context) =>
+        ConfigPath(context, "contexts") is { } path ? new(context.OpenFolder(path), context.Clock) : null;
+
+    /// <summary>The path of a folder in the user's configuration.</summary>
+    /// <returns>null for a user without a home directory, and in the web UI</returns>
+    public static string? ConfigPath(CliContext context, string name)
     {
         var root = context.Variable("XDG_CONFIG_HOME") is ['/', ..] config ? config
             : context.Variable("HOME") is ['/', ..] home ? Path.Combine(home, ".config")
             : null;
-        return root is null ? null : new(context.OpenFolder(Path.Combine(root, "swarmnet", "contexts")), context.Clock);
+        return root is null ? null : Path.Combine(root, "swarmnet", name);
     }
 
     public static ContextStore Of(CliContext context) => Find(context) ?? throw new CliException(
@@ -70,6 +75,9 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
     public CliException Missing(string name) => new(
         ExitCode.NotFound, $"context {name} not found", null,
         Suggestions.DidYouMean(name, Names()) ?? "List the contexts: swarmnet context ls");
+
+    /// <exception cref="CliException">no context can have this name</exception>
+    public static string CheckName(string name) => FileOf(name)[..^Extension.Length];
 
     private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength
         && char.IsAsciiLetterOrDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
