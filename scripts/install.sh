@@ -122,6 +122,7 @@ uninstall_all() {
         systemctl disable --quiet --now "$unit_name" || fail "the service could not be stopped; see: systemctl status $unit_name"
     fi
     rm -f "$unit_dir/$unit_name" "$bin_dir/swarmnet" "$share_dir/$manual"
+    rm -f "$bin_dir/swarmnet.previous" "$unit_dir/$unit_name.d/50-machine-access.conf" # of "swarmnet machine"
     for completion in $completions; do
         rm -f "$share_dir/${completion#*:}"
     done

@@ -8,12 +8,13 @@ namespace Orchestrator.Cli.Client;
 internal sealed record SshAddress(string? User, string Host, string? Port, string? SocketPath)
 {
     public const string Scheme = "ssh://";
+    public const string DialCommand = "dial-stdio";
 
     /// <summary>The explicit socket keeps the remote user's current context out of the way.</summary>
     public IReadOnlyList<string> Arguments =>
     [
         .. Login,
-        "swarmnet", "--host", SocketPath is null ? ApiAddress.Default : $"unix://{SocketPath}", "system", "dial-stdio",
+        "swarmnet", "--host", SocketPath is null ? ApiAddress.Default : $"unix://{SocketPath}", "system", DialCommand,
     ];
 
     /// <summary>Starts a POSIX shell from any login shell. A dead connection is noticed within a minute.</summary>

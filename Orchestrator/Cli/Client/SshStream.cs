@@ -13,15 +13,19 @@ internal sealed class SshStream : Stream
     private const string Launcher = "trap '' INT QUIT; exec ssh \"$@\"";
 
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(2);
+    private static readonly byte[] ResponseStart = [.. "HTTP/1."u8];
 
     private readonly Process _process;
     private readonly Stream _input;
     private readonly Stream _output;
     private readonly StringBuilder _errors = new();
     private int _isDisposed;
+    private bool _isInBanner;
+    private ReadOnlyMemory<byte> _unread;
 
-    private SshStream(Process process)
+    private SshStream(Process process, bool carriesHttp)
     {
+        _isInBanner = carriesHttp;
         (_process, _input, _output) = (process, process.StandardInput.BaseStream, process.StandardOutput.BaseStream);
         process.ErrorDataReceived += (_, line) => AddError(line.Data);
         process.BeginErrorReadLine();
@@ -45,13 +49,22 @@ internal sealed class SshStream : Stream
         Process.Start(new ProcessStartInfo("/bin/sh", ["-c", Launcher, "sh", .. arguments])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!);
+        })!, carriesHttp: arguments[^1] == SshAddress.DialCommand);
 
     public override int Read(byte[] buffer, int offset, int count) =>
         ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        if (_isInBanner)
+            await SkipBannerAsync(cancellationToken);
+        if (!_unread.IsEmpty)
+        {
+            var part = _unread[..Math.Min(buffer.Length, _unread.Length)];
+            part.CopyTo(buffer);
+            _unread = _unread[part.Length..];
+            return part.Length;
+        }
         var count = await _output.ReadAsync(buffer, cancellationToken);
         if (count == 0 && !buffer.IsEmpty)
             await ThrowIfFailedAsync();
@@ -95,6 +108,17 @@ internal sealed class SshStream : Stream
             _process.Dispose();
         }
         base.Dispose(disposing);
+    }
+
+    /// <summary>The startup files of a login shell may print text before the first response.</summary>
+    private async Task SkipBannerAsync(CancellationToken ct)
+    {
+        var (next, matched) = (new byte[1], 0);
+        while (matched < ResponseStart.Length && await _output.ReadAsync(next, ct) == 1)
+            matched = next[0] == ResponseStart[matched] ? matched + 1 : next[0] == ResponseStart[0] ? 1 : 0;
+        _isInBanner = false;
+        if (matched == ResponseStart.Length)
+            _unread = ResponseStart;
     }
 
     private void AddError(string? line)

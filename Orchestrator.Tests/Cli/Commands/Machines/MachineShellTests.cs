@@ -45,20 +45,20 @@ internal sealed class MachineShellTests
         await shell.LoginAsync(refused => refused == 0 ? "wrong" : Password, default);
         const string text = "it's \"$(id)\" `id` \\ é\n\nend";
         Assert.That(await shell.RunAsync("print", ["printf", "%s", text], default), Is.EqualTo($"{text}\n"));
-        var error = Assert.ThrowsAsync<CliException>(() => shell.RunAsync("fail", ["sh", "-c", "printf 'a\\033b' >&2; exit 3"], default))!;
+        var error = (await Assert.ThrowsAsync<CliException>(() => shell.RunAsync("fail", ["sh", "-c", "printf 'a\\033b' >&2; exit 3"], default)))!;
         Assert.That((error.Message, error.Where), Is.EqualTo(("cannot fail", "ab")));
         Assert.That(await shell.RunAsync("read", ["cat"], default), Is.EqualTo("\n"), "no command can read the session's input");
     }
 
     [Test]
-    public void A_refusal_of_sudo_is_reported()
+    public async Task A_refusal_of_sudo_is_reported()
     {
         _home.Write("password", Password);
         using var wrong = Start();
-        Assert.That(() => wrong.LoginAsync(_ => "wrong", default), Throws.Exception.Message.EqualTo("sudo refused the password"));
+        await Assert.ThatAsync(() => wrong.LoginAsync(_ => "wrong", default), Throws.Exception.Message.EqualTo("sudo refused the password"));
         Program("sudo", "echo 'dev is not in the sudoers file.' >&2; exit 1");
         using var shell = Start();
-        Assert.That(Assert.ThrowsAsync<CliException>(() => shell.LoginAsync(_ => "", default))!.Where, Does.Contain("not in the sudoers file"));
+        Assert.That((await Assert.ThrowsAsync<CliException>(() => shell.LoginAsync(_ => "", default)))!.Where, Does.Contain("not in the sudoers file"));
     }
 
     [Test]
@@ -72,7 +72,7 @@ internal sealed class MachineShellTests
         await shell.RunAsync("install", ["replace_binary"], default);
         Assert.That(await File.ReadAllBytesAsync($"{_home.Root}/swarmnet"), Is.EqualTo(content));
         Assert.That(await File.ReadAllTextAsync($"{_home.Root}/swarmnet.previous"), Is.EqualTo("old"));
-        var error = Assert.ThrowsAsync<CliException>(() => shell.SendAsync("copy", ["receive", "300000", "other"], content, default))!;
+        var error = (await Assert.ThrowsAsync<CliException>(() => shell.SendAsync("copy", ["receive", "300000", "other"], content, default)))!;
         Assert.That(error.Where, Does.Contain("checksum"));
     }
 
@@ -81,7 +81,7 @@ internal sealed class MachineShellTests
     {
         using var shell = await WithScriptAsync();
         var data = System.Text.Encoding.UTF8.GetBytes($"\ntouch {_home.Root}/ran; echo '{MachineShell.Marker}0'\n");
-        Assert.ThrowsAsync<CliException>(() => shell.SendAsync("copy", ["false"], data, default));
+        await Assert.ThrowsAsync<CliException>(() => shell.SendAsync("copy", ["false"], data, default));
         Assert.That($"{_home.Root}/ran", Does.Not.Exist);
     }
 

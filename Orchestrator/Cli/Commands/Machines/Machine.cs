@@ -38,13 +38,13 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
 
     public void Report(string progress) => report($"{Name}: {progress}");
 
-    public async Task ConnectAsync(Func<int, string> password, CancellationToken ct)
+    public async Task ConnectAsync(CancellationToken ct)
     {
         Report("connecting");
         _shell = new MachineShell(context.StartSsh(address.ShellArguments), context.Clock);
         _handler = new MachineApiHandler(_shell);
         _api = new ApiClient(ApiAddress.Through(address, _handler), context.Clock) { Timeout = RequestLimit };
-        await _shell.LoginAsync(password, ct);
+        await _shell.OpenAsync(ct);
     }
 
     /// <param name="locks">keeps other commands away from the host until this one ends</param>

@@ -36,7 +36,10 @@ internal sealed class MachineGroup : IDisposable
     public async Task ConnectAsync(CancellationToken ct)
     {
         foreach (var machine in All)
-            await TryAsync(machine, () => machine.ConnectAsync(refused => Password(machine, refused), ct));
+            await TryAsync(machine, () => machine.ConnectAsync(ct));
+        // After the prompts of ssh: the runtime keeps the terminal's echo off once it has read a password.
+        foreach (var machine in All)
+            await TryAsync(machine, () => machine.Shell.LoginAsync(refused => Password(machine, refused), ct));
         await InParallelAsync(All, machine => machine.InspectAsync(locks: !IsDryRun, ct), ct);
     }
 

@@ -43,12 +43,15 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private int _count;
     private bool _isBroken;
 
+    /// <summary>Returns when ssh has logged in.</summary>
+    public Task OpenAsync(CancellationToken ct) => ExchangeAsync("connect", Finish, LoginLimit, ct);
+
     /// <param name="password">takes the number of refused attempts; called only when sudo asks</param>
     public async Task LoginAsync(Func<int, string> password, CancellationToken ct)
     {
-        var reply = await ExchangeAsync("connect", Login, LoginLimit, ct);
+        var reply = await ExchangeAsync("become root", Login, CommandLimit, ct);
         for (var refused = 0; reply == "password" && refused < MaxPasswordAttempts; refused++)
-            reply = await ExchangeAsync("become root", $"{password(refused)}\n", LoginLimit, ct);
+            reply = await ExchangeAsync("become root", $"{password(refused)}\n", CommandLimit, ct);
         if (reply != "root")
             throw new CliException(
                 ExitCode.Failed, reply == "password" ? "sudo refused the password" : "the account is not root, and "
