@@ -136,6 +136,7 @@ run_long() {
   step chaos-rounds scripts/chaos.sh --peer swarmnet --minutes 1
   step benchmarks scripts/bench.sh --smoke
   step git-installation scripts/try-package.sh "$PWD"
+  step machine-commands scripts/try-machine-commands.sh "$SWARMNET_BINARY"
   step machines scripts/try-machines.sh "$SWARMNET_BINARY"
 }
 

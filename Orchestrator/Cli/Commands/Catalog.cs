@@ -49,6 +49,7 @@ internal static class Catalog
                     new("rm", "Remove nodes from the cluster") { Aliases = ["remove"], Build = NodeRemove.Build },
                 ],
             },
+            Machines.MachineCommands.Entry,
             new("service", "Manage services", CommandTopic.Workload)
             {
                 Children =
