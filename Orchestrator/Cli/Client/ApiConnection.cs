@@ -43,22 +43,60 @@ internal static class ApiConnection
 
     public static HttpMessageHandler OverTls(TlsTarget target, TimeProvider clock)
     {
-        var trust = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        trust.CustomTrustStore.ImportFromPem(target.CaCertificate);
         var handler = NewHandler();
         handler.ConnectCallback = (request, ct) => ConnectAsync(request.DnsEndPoint, ct);
-        handler.SslOptions.CertificateChainPolicy = trust;
+        handler.SslOptions.CertificateChainPolicy = Trusting(target.CaCertificate);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
             errors == SslPolicyErrors.None ? true : throw Untrusted(chain, errors);
         if (target.Certificate is not null)
             handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(
                 X509Certificate2.CreateFromPem(target.Certificate, target.Key), null, offline: true);
         return new FailoverHandler(target, handler, clock);
+    }
+
+    /// <summary>To a Docker engine, whose certificate must name the host. All arguments are PEM.</summary>
+    /// <exception cref="CryptographicException">the certificates or the key cannot be read</exception>
+    public static HttpMessageHandler ToEngine(string caCertificate, string certificate, string key)
+    {
+        var trust = Trusting(caCertificate);
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPem(certificate);
+        var identity = SslStreamCertificateContext.Create(
+            X509Certificate2.CreateFromPem(certificate, key), chain, offline: true);
+        var handler = NewHandler();
+        handler.ConnectCallback = async (request, ct) =>
+        {
+            var stream = new SslStream(await ConnectAsync(request.DnsEndPoint, ct));
+            try
+            {
+                await stream.AuthenticateAsClientAsync(
+                    new SslClientAuthenticationOptions
+                    {
+                        TargetHost = request.DnsEndPoint.Host.Trim('[', ']'), CertificateChainPolicy = trust,
+                        ClientCertificateContext = identity,
+                    },
+                    ct);
+                return stream;
+            }
+            catch
+            {
+                await stream.DisposeAsync();
+                throw;
+            }
+        };
+        return handler;
+    }
+
+    private static X509ChainPolicy Trusting(string caCertificate)
+    {
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        trust.CustomTrustStore.ImportFromPem(caCertificate);
+        return trust;
     }
 
     private static CryptographicException Untrusted(X509Chain? chain, SslPolicyErrors errors) => new(

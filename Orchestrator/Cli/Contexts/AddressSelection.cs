@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Contexts;
@@ -45,6 +46,44 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
                 ? GlobalOptions.CheckNamespace(variable, $"in {GlobalOptions.NamespaceVariable}")
                 : saved?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
         return (context.FixedAddress ?? Connect(name, saved)) with { Namespace = space };
+    }
+
+    /// <summary>A Docker engine, reached as Docker's client reaches it.</summary>
+    /// <param name="certificates">the directory with ca.pem, cert.pem and key.pem; null for Docker's variables</param>
+    /// <returns>the caller disposes its <see cref="ApiAddress.Transport"/></returns>
+    public ApiAddress OfEngine(string text, string? certificates, string flag)
+    {
+        if (context.FixedAddress is not null)
+            throw CliException.Usage($"{flag} is not available here");
+        try
+        {
+            var address = ApiAddress.Parse(text);
+            if (!address.IsTcp && certificates is not null)
+                throw new FormatException("certificates apply only to a tcp:// address");
+            if (address.Ssh is { } ssh)
+            {
+                // The options and the host, without the remote command.
+                string[] login = [.. ssh.Arguments.Take(ssh.Arguments.TakeWhile(word => word != "--").Count() + 2)];
+                string[] socket = ssh.SocketPath is null ? [] : ["--host", $"unix://{ssh.SocketPath}"];
+                return address with
+                {
+                    Transport = ApiConnection.Through(
+                        () => context.StartSsh([.. login, "docker", .. socket, "system", "dial-stdio"])),
+                };
+            }
+            if (address.IsTcp && (Variable("DOCKER_TLS_VERIFY") is not null || ApiAddress.RequiresTls(text)))
+                certificates ??= Variable("DOCKER_CERT_PATH") ?? Variable("DOCKER_CONFIG")
+                    ?? Path.Combine(Variable("HOME") ?? "/", ".docker");
+            return certificates is null ? address
+                : address with { Transport = ApiConnection.ToEngine(Pem("ca"), Pem("cert"), Pem("key")) };
+        }
+        catch (Exception e) when (e is FormatException or CryptographicException)
+        {
+            throw CliException.Usage(e.Message, e is FormatException ? $"in {flag}" : $"in {certificates}");
+        }
+
+        string Pem(string name) =>
+            CredentialFile.ReadText(context, Path.Combine(certificates!, $"{name}.pem"), $"the TLS files for {flag}");
     }
 
     /// <summary>A comma separates TCP addresses, but may be part of a socket's path.</summary>

@@ -196,8 +196,9 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         if (Ours(there).TryGetValue(network.Id, out var made))
             return made.Name;
         var wanted = network.ForeignDriver.Length == 0 ? OfOurDriver(network) : OfAnother(network, there);
-        // An engine before API 1.44 would make a second network of the same name.
-        if (there.Any(other => other.Name == network.Name))
+        // An engine before API 1.44 would make a second network of the same name. A worker in Swarm mode has Swarm's
+        // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
+        if (there.Any(other => other.Name == network.Name || other.Scope == "swarm"))
             wanted.Name = OtherName(network);
         try
         {
