@@ -32,6 +32,23 @@ internal static class ImportCommands
     private static Option Timeout =>
         Flag.Text("--timeout", "Maximum time for each wait; exits with code 6 on timeout (default 5m)", "duration");
 
+    private static Option[] PlanFlags => [.. ImportRun.ConnectionFlags, VolumeChoice, AssumeDown];
+
+    private static Option[] PrepareFlags => [.. ImportRun.ConnectionFlags, .. SecretSources.Flags, Accept, Timeout];
+
+    private static Option[] CutoverFlags =>
+    [
+        .. ImportRun.ConnectionFlags, .. SecretSources.Flags, Accept, VolumeChoice, AssumeDown, Timeout,
+        Flag.Switch(All, "Cut over everything, one group of linked stacks after the other"),
+        Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
+    ];
+
+    private static Option[] RollbackFlags =>
+    [
+        .. ImportRun.ConnectionFlags, Accept, AssumeDown, Timeout,
+        Flag.Switch(All, "Roll back everything that was cut over"),
+    ];
+
     private static CliCommand BuildPlan() => new(
         "import swarm", "Read a running Docker swarm, and show what an import would create and what it cannot carry "
         + "over. Nothing is changed.", PlanAsync)
@@ -43,7 +60,7 @@ internal static class ImportCommands
         ],
         Usage = "[STACK...]",
         MaxArguments = CliCommand.Unlimited,
-        Flags = [.. ImportRun.ConnectionFlags, VolumeChoice, AssumeDown],
+        Flags = PlanFlags,
     };
 
     private static CliCommand BuildPrepare() => new(
@@ -53,7 +70,7 @@ internal static class ImportCommands
         Examples = ["swarmnet import prepare --from unix:///var/run/docker.sock --secrets-dir secrets"],
         Usage = "[STACK...]",
         MaxArguments = CliCommand.Unlimited,
-        Flags = [.. ImportRun.ConnectionFlags, .. SecretSources.Flags, Accept, Timeout],
+        Flags = PrepareFlags,
     };
 
     private static CliCommand BuildCutover() => new(
@@ -67,12 +84,7 @@ internal static class ImportCommands
         ],
         Usage = "[STACK...]",
         MaxArguments = CliCommand.Unlimited,
-        Flags =
-        [
-            .. ImportRun.ConnectionFlags, .. SecretSources.Flags, Accept, VolumeChoice, AssumeDown, Timeout,
-            Flag.Switch(All, "Cut over everything, one group of linked stacks after the other"),
-            Flag.Switch(ImageFlags.WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
-        ],
+        Flags = CutoverFlags,
     };
 
     private static CliCommand BuildRollback() => new(
@@ -82,16 +94,12 @@ internal static class ImportCommands
         Examples = ["swarmnet import rollback --from unix:///var/run/docker.sock shop"],
         Usage = "[STACK...]",
         MaxArguments = CliCommand.Unlimited,
-        Flags =
-        [
-            .. ImportRun.ConnectionFlags, Accept, AssumeDown, Timeout,
-            Flag.Switch(All, "Roll back everything that was cut over"),
-        ],
+        Flags = RollbackFlags,
     };
 
     private static async Task<int> PlanAsync(Invocation run, CancellationToken ct)
     {
-        using var import = new ImportRun(run);
+        using var import = new ImportRun(run, PlanFlags);
         var scene = await import.ReadAsync(ct);
         var objects = new ObjectPlan(scene, Named(run));
         var plans = CutoverPlan.For(scene, Named(run) ?? scene.Units);
@@ -103,7 +111,7 @@ internal static class ImportCommands
 
     private static async Task<int> PrepareAsync(Invocation run, CancellationToken ct)
     {
-        using var import = new ImportRun(run);
+        using var import = new ImportRun(run, PrepareFlags);
         var scene = await import.ReadAsync(ct);
         await ObjectImport.RunAsync(import, scene, new ObjectPlan(scene, Named(run)), CutoverPlan.General(scene), ct);
         return ExitCode.Ok;
@@ -112,7 +120,7 @@ internal static class ImportCommands
     private static async Task<int> CutOverAsync(Invocation run, CancellationToken ct)
     {
         RequireSelection(run);
-        using var import = new ImportRun(run);
+        using var import = new ImportRun(run, CutoverFlags);
         var scene = await import.ReadAsync(ct);
         var units = Named(run) ?? [.. scene.Units];
         foreach (var unit in units.Where(scene.IsMoved))
@@ -150,7 +158,7 @@ internal static class ImportCommands
     private static async Task<int> RollBackAsync(Invocation run, CancellationToken ct)
     {
         RequireSelection(run);
-        using var import = new ImportRun(run);
+        using var import = new ImportRun(run, RollbackFlags);
         var scene = await import.ReadAsync(ct);
         await import.Old.RemoveReadersAsync(ct);
         var plan = new ReturnPlan(scene, Named(run) ?? [.. scene.Units]);

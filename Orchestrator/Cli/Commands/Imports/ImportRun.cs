@@ -2,6 +2,7 @@ using System.CommandLine;
 using Orchestrator.Cli.Commands.Imports.Planning;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Contexts;
+using Orchestrator.Cli.Specs;
 
 namespace Orchestrator.Cli.Commands.Imports;
 
@@ -19,17 +20,20 @@ internal sealed class ImportRun : IDisposable
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(300);
 
-    public ImportRun(Invocation run)
+    private readonly HashSet<string> _given;
+
+    /// <param name="flags">of the command; asking for any other one would throw</param>
+    public ImportRun(Invocation run, IEnumerable<Option> flags)
     {
-        Run = run;
+        (Run, _given) = (run, [.. flags.Select(flag => flag.Name).Where(run.IsGiven)]);
         if (run.Address.Namespace is not (null or "default"))
             throw CliException.Usage(
                 "a swarm can be imported only into the default namespace", null,
                 "Other namespaces add a prefix to the names of volumes, so tasks would not find their data.");
-        if (List(AcceptFlag).Except([.. ImportRisks.OfCutover, ImportRisks.Changed]).FirstOrDefault() is { } unknown)
+        if (List(AcceptFlag).Except(ImportRisks.All).FirstOrDefault() is { } unknown)
             throw CliException.Usage(
                 $"{AcceptFlag} {unknown}: unknown warning", null, "The plan shows the value next to each warning.");
-        Timeout = (run.Has("--timeout") ? ConvergenceOptions.Timeout(run) : null) ?? DefaultTimeout;
+        Timeout = (_given.Contains("--timeout") ? ConvergenceOptions.Timeout(run) : null) ?? DefaultTimeout;
         var from = run.Text(FromFlag) ?? throw CliException.Usage(
             $"{FromFlag} is required", null, $"On a manager of the old swarm: {FromFlag} unix:///var/run/docker.sock");
         Old = new OldSwarmClient(
@@ -66,7 +70,9 @@ internal sealed class ImportRun : IDisposable
         var scene = new ImportScene(old, cluster)
         {
             AssumedDown = List(AssumeDownFlag).ToHashSet(),
-            VolumeChoices = Run.Has(VolumeFlag) ? Run.Map(VolumeFlag)! : ImmutableDictionary<string, string>.Empty,
+            VolumeChoices = _given.Contains(VolumeFlag)
+                ? Run.Map(VolumeFlag)!
+                : ImmutableDictionary<string, string>.Empty,
         };
         scene.RequireUnits(Run.Arguments);
         var volumes = old.Services.SelectMany(service => TaskStorage.Of(service, cluster))
@@ -114,7 +120,8 @@ internal sealed class ImportRun : IDisposable
     public async Task GuardAsync(IEnumerable<string> units, Func<Task> steps)
     {
         var arguments = $"{Source} {string.Join(' ', units)}";
-        var ways = $"To finish in swarmnet: swarmnet import cutover {arguments}\n"
+        var auth = _given.Contains(ImageFlags.WithAuth) ? $"{ImageFlags.WithAuth} " : "";
+        var ways = $"To finish in swarmnet: swarmnet import cutover {auth}{arguments}\n"
             + $"To return to Swarm: swarmnet import rollback {arguments}";
         try
         {
@@ -134,5 +141,5 @@ internal sealed class ImportRun : IDisposable
     public void Dispose() => Old.Dispose();
 
     private IEnumerable<string> List(string flag) =>
-        Run.Has(flag) ? Run.List(flag).SelectMany(text => text.Split(',', StringSplitOptions.TrimEntries)) : [];
+        (_given.Contains(flag) ? Run.List(flag) : []).SelectMany(text => text.Split(','));
 }

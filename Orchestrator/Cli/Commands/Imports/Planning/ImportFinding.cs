@@ -33,9 +33,9 @@ internal static class ImportRisks
     public const string SharedNetwork = "shared-network";
     public const string Update = "update";
 
-    public static ImmutableArray<string> OfCutover { get; } =
+    public static ImmutableArray<string> All { get; } =
     [
-        AnonymousVolume, AttachedContainer, Dependency, Existing, Job, Placement, Setting, SharedData, SharedNetwork,
-        Update,
+        AnonymousVolume, AttachedContainer, Changed, Dependency, Existing, Job, Placement, Setting, SharedData,
+        SharedNetwork, Update,
     ];
 }
