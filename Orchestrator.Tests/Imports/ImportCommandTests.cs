@@ -4,6 +4,7 @@ using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Imports;
 using Orchestrator.Cli.Commands.Imports.Planning;
 using Orchestrator.Cli.Commands.Services;
+using Orchestrator.Primitives;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Cli;
@@ -87,6 +88,12 @@ public sealed class ImportCommandTests
             Assert.Ignore("SWARMNET_TEST_FILES has no state of this stack");
         var stack = new DockerStack(Path.Combine(DockerStacksTests.Folder!, name));
         var state = JsonNode.Parse((await File.ReadAllTextAsync(path)).Replace("@DIR@", stack.Path, StringComparison.Ordinal))!;
+        // The recorded state has only the stack's own objects.
+        foreach (var words in stack.Setup.Select(line => ShellWords.Split(line).ToArray()))
+            if (words is [_, "network", "create", .., var network])
+                state["networks"]![network] = new JsonObject { ["Name"] = network, ["Scope"] = "swarm", ["Driver"] = "overlay" };
+            else if (words is [_, var kind, "create", var external, ..])
+                state[$"{kind}s"]![external] = new JsonObject { ["Name"] = external, ["Data"] = kind == "config" ? "aGk=" : null };
         await using var swarm = await SwarmAsync(state);
         await using var host = await ClusterAsync();
         var plan = await RunAsync(host, "import", "swarm", "--from", swarm.Address);

@@ -29,6 +29,7 @@ internal sealed class SwarmImportLabTests
             deploy: { replicas: 2, update_config: { order: start-first, delay: 30s } }
           agent:
             image: nginx:latest
+            ports: [{ target: 80, published: 8081, mode: host }]
             deploy: { mode: global, placement: { constraints: [node.labels.tier==app] } }
         volumes: { data: {} }
         secrets: { password: { file: ./password }, key: { file: ./key } }
@@ -129,12 +130,17 @@ internal sealed class SwarmImportLabTests
             {
                 var owners = await _lab.DockerAsync(host, "ps", "--filter", "name=shop_", "--format", "{{.Label \"swarmnet.task.id\"}}");
                 Assert.That(owners.Split('\n').SkipLast(1).Select(id => id.Length > 0 ? "swarmnet" : "swarm"), Is.Not.Empty.And.All.EqualTo(system));
-                await Eventually.Get(
-                    $"a response from host{host} in {system}",
-                    () => _lab.ClientAsync("curl", "-sfm", "3", $"http://{_lab.Address(host)}:8080/ok"),
-                    result => result.ExitCode == 0);
+                await GetAsync(host, 8081);
+                // Swarm's routing mesh needs IPVS, which not every kernel has.
+                if (system == "swarmnet" || File.Exists("/proc/net/ip_vs"))
+                    await GetAsync(host, 8080);
             }
         }
+
+        Task GetAsync(int host, int port) => Eventually.Get(
+            $"a response from port {port} of host{host}",
+            () => _lab.ClientAsync("curl", "-sfm", "3", $"http://{_lab.Address(host)}:{port}/ok"),
+            result => result.ExitCode == 0);
     }
 
     [Test]

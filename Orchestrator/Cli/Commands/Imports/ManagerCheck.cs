@@ -31,6 +31,10 @@ internal static class ManagerCheck
                 var placement = await run.Api.PlanPlacementAsync(spec, ct);
                 if (move.DataHosts.Count > 0 && !move.Old.IsHandedOver)
                     placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
+                if (checksPlacement && move.Old.IsGlobal && placement.Tasks > move.Record.Running
+                    && TaskStorage.Of(move.Old, cluster).Any(one => one is { IsOnHost: true, Mount.ReadOnly: false }))
+                    findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
+                        + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
                 if (!checksPlacement || move.Old.IsHandedOver
                     || placement.Placed >= Math.Min(placement.Tasks, move.Record.Running))
                     continue;
