@@ -43,6 +43,30 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return Read(await answer, type);
     }
 
+    /// <returns>the body, and the value of one header if the response has it</returns>
+    public async Task<(JsonNode Json, string? Header)> GetWithHeaderAsync(
+        string path, string header, CancellationToken ct)
+    {
+        using var timeout = new Deadline(Timeout, clock, ct);
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
+        return await GuardAsync(token => OnThreadAsync(() => Fetch(token), token), timeout.Token, ct);
+
+        (JsonNode, string?) Fetch(CancellationToken token)
+        {
+            using var response = Http.Send(request, token);
+            var body = response.IsSuccessStatusCode ? ReadBody(response, token) : throw Refusal(response, token);
+            try
+            {
+                return (JsonNode.Parse(body.Span) ?? throw new JsonException("null"),
+                    response.Headers.TryGetValues(header, out var values) ? string.Join(',', values) : null);
+            }
+            catch (JsonException e)
+            {
+                throw NotUnderstood(e);
+            }
+        }
+    }
+
     public async Task<ApiDocument<T>> GetDocumentAsync<T>(
         string path, Func<JsonTypeInfo<T>> contract, CancellationToken ct)
     {

@@ -6,6 +6,7 @@ using Orchestrator.Cli.Commands.Domains;
 using Orchestrator.Cli.Commands.Events;
 using Orchestrator.Cli.Commands.Histories;
 using Orchestrator.Cli.Commands.Images;
+using Orchestrator.Cli.Commands.Imports;
 using Orchestrator.Cli.Commands.Info;
 using Orchestrator.Cli.Commands.Networks;
 using Orchestrator.Cli.Commands.Nodes;
@@ -159,6 +160,7 @@ internal static class Catalog
                     new("rm", "Delete volumes") { Aliases = ["remove"], Build = VolumeChanges.BuildRemove },
                 ],
             },
+            ImportCommands.Entry,
             new("stack", "Manage stacks defined in Compose files", CommandTopic.Workload)
             {
                 Children =
