@@ -17,6 +17,22 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
+    public void A_suggested_manager_is_tried_once_and_kept_only_if_it_takes_the_session()
+    {
+        var roster = new ManagerRoster(["a:1"]);
+
+        roster.Suggest("b:1");
+        Assert.That((roster.Failed(0), roster.Current), Is.EqualTo((TimeSpan.Zero, "b:1")));
+        roster.Failed(0);
+        Assert.That((roster.Current, roster.HasSession), Is.EqualTo(("a:1", false)));
+
+        roster.Suggest("c:1");
+        roster.Failed(0);
+        roster.Succeeded();
+        Assert.That((string.Join(' ', roster.Known), roster.HasSession), Is.EqualTo(("c:1 a:1", true)));
+    }
+
+    [Test]
     public void A_ping_and_its_timeout_fit_into_one_heartbeat_period()
     {
         var roster = new ManagerRoster(["a:1"]);

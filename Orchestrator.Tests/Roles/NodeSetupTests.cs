@@ -30,4 +30,13 @@ public sealed class NodeSetupTests
         Assert.That(() => NodeSetup.AddressesOf(new StoredNode { ListenAddress = "?" }, new DaemonOptions()),
             Throws.TypeOf<OptionException>().With.Message.Contains("invalid listen address"));
     }
+
+    [TestCase("127.0.0.2:7", "127.0.0.3", "127.0.0.3:7")]
+    [TestCase("127.0.0.2:7", "192.0.2.77", "127.0.0.2:7")]
+    [TestCase("0.0.0.0:7", "127.0.0.3", "0.0.0.0:7")]
+    public void A_listen_address_follows_the_advertised_one_only_to_an_address_of_this_host(string listen, string advertise, string expected)
+    {
+        var stored = new StoredNode { ListenAddress = listen, AdvertiseAddress = "127.0.0.2:7" };
+        Assert.That(NodeSetup.AddressesOf(stored, new DaemonOptions { Advertise = advertise }).Listen.ToString(), Is.EqualTo(expected));
+    }
 }

@@ -111,6 +111,15 @@ public sealed partial class Agent : IDisposable
     /// <summary>What the managers want this node to be, as last heard; null when they never said.</summary>
     public NodeRole? WantedRole => _roster.Settings.Role;
 
+    public bool HasSession => _roster.HasSession;
+
+    /// <inheritdoc cref="ManagerRoster.Suggest"/>
+    public void SuggestManager(string manager) => _roster.Suggest(manager);
+
+    /// <inheritdoc cref="TrustKeeper.TryCatchUpAsync"/>
+    public Task<bool> TryCatchUpAsync(string manager, CancellationToken ct) =>
+        _trust.TryCatchUpAsync(manager, LogLevel.Debug, ct);
+
     /// <summary>Until cancelled. A failure in one part ends all, with that failure.</summary>
     public async Task RunAsync(CancellationToken ct)
     {

@@ -1,6 +1,7 @@
 using System.Net;
 using Orchestrator.Api;
 using Orchestrator.Consensus;
+using Orchestrator.Discovery;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
@@ -35,6 +36,7 @@ public sealed record DaemonOptions
         "generic-resources", "insecure-registries", "log-level", "log-format",
         "raft-heartbeat", "raft-election", "raft-snapshot-entries", "min-free-disk", "image-gc-free-disk",
         "allow-host-access", "min-free-memory",
+        "discovery", "discovery-opts", "join-token-file",
     ];
 
     public string DataDirectory { get; init; } = "/var/lib/swarmnet";
@@ -73,6 +75,12 @@ public sealed record DaemonOptions
     /// Under what address the cluster knows this host: IP, IP:PORT or a network interface. Empty: as init and join say.
     /// </summary>
     public string Advertise { get; init; } = "";
+
+    /// <summary>Where the managers are found; null if discovery is not used.</summary>
+    public DiscoverySettings? Discovery { get; init; }
+
+    /// <summary>The file with the token for an unattended join. It may not exist yet.</summary>
+    public string? JoinTokenFile { get; init; }
 
     public string Hostname { get; init; } = "";
 
@@ -142,6 +150,8 @@ public sealed record DaemonOptions
             HookAddress = Parse(sources, "hook-addr", OptionValues.HookEndPoint),
             Listen = Parse(sources, "listen-addr", OptionValues.EndPoint) ?? defaults.Listen,
             Advertise = One(sources, "advertise-addr") ?? defaults.Advertise,
+            Discovery = DiscoveryOptions.Read(sources),
+            JoinTokenFile = DiscoveryOptions.ReadTokenFile(sources),
             Hostname = Parse(sources, "hostname", OptionValues.Hostname) ?? machineName,
             Runtime = Parse(sources, "runtime", text => (RuntimeChoice?)OptionValues.OneOf<RuntimeChoice>(text))
                 ?? defaults.Runtime,

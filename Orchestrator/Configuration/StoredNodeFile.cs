@@ -49,6 +49,14 @@ public sealed class StoredNodeFile(string dataDirectory)
 {
     private readonly string _path = Path.Combine(dataDirectory, "node.json");
 
+    /// <summary>The record of a membership that was ended on purpose. It prevents an unattended join.</summary>
+    public string FormerPath { get; } = Path.Combine(dataDirectory, "former-node.json");
+
+    /// <summary>Checks in the order of <see cref="Retire"/>, so a concurrent rename cannot hide both files.</summary>
+    public bool IsNewHost => !File.Exists(_path) && !File.Exists(FormerPath);
+
+    public bool HasLeft => !File.Exists(_path) && File.Exists(FormerPath);
+
     /// <summary>null when this host belongs to no cluster.</summary>
     /// <exception cref="OptionException">the file is damaged or newer than this version</exception>
     public StoredNode? Load()
@@ -75,4 +83,12 @@ public sealed class StoredNodeFile(string dataDirectory)
         DurableFile.Replace(_path, JsonSerializer.SerializeToUtf8Bytes(state, StoredNodeJson.Default.StoredNode));
 
     public void Remove() => DurableFile.Remove(_path);
+
+    /// <summary>Removes the membership and records its end in one step, which also works on a full disk.</summary>
+    public void Retire()
+    {
+        if (File.Exists(_path))
+            File.Move(_path, FormerPath, overwrite: true);
+        DurableFile.FlushDirectory(dataDirectory);
+    }
 }

@@ -68,6 +68,7 @@ internal sealed partial class Daemon(HostContext context)
         await using var remote = await TlsApiServer.StartAsync(context, node.Api, certificate);
         await using var page = await WebUiServer.StartAsync(context, node.Api, certificate);
         await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
+        await using var discovery = NodeDiscovery.Start(node, context);
         await using var loops = new LoopGroup(context, _logger);
         loops.Start("removal", node.LeaveWhenRemovedAsync);
         loops.Start("role", node.KeepRoleAsync);

@@ -39,6 +39,13 @@ internal static class DaemonCommand
                 "Address on which a manager listens for cluster traffic (default 0.0.0.0:2377)"),
             ["advertise-addr"] = SettingFlag(FlagSection.Node, "--advertise-addr", "address",
                 "IP, IP:PORT or interface at which other nodes reach this node (default: from init or join)"),
+            ["discovery"] = SettingFlag(FlagSection.Node, "--discovery", "url",
+                "Source of the managers' addresses: nodes://HOST,..., file:///PATH, dns://NAME, dns+srv://NAME,\n"
+                    + "etcd://HOST,.../PREFIX, consul://HOST,.../PREFIX or PLUGIN://... (default none)"),
+            ["discovery-opts"] = SettingFlag(FlagSection.Node, "--discovery-opt", "option",
+                "Option of the discovery source, NAME=VALUE, such as ca-file=PATH or ttl=30s; repeatable"),
+            ["join-token-file"] = SettingFlag(FlagSection.Node, "--join-token-file", "file",
+                "File with a join token. The daemon joins through --discovery, and retries until it succeeds."),
             ["hostname"] = SettingFlag(FlagSection.Node, "--hostname", "string",
                 "Name of this node (default: the host name)"),
             ["runtime"] = SettingFlag(FlagSection.Node, "--runtime", "runtime",

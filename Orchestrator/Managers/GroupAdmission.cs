@@ -82,7 +82,9 @@ internal sealed partial class GroupAdmission(
         CheckRole(joining.Node);
         if (request.Format < store.Current.Level)
             throw new RefusedException(409, TooOld(status));
-        if (AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
+        // Voters may have swapped their addresses. Dialling back shows which of them is there now.
+        if (known is not { Votes: true }
+            && AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
             throw new RefusedException(409, $"node {taken.Node} is already a manager at {joining.Address}: give "
                 + "this host another address with --advertise-addr, or demote that node if it no longer exists");
         if (known is null && members.Members.Length >= ManagerCount.Most)
@@ -138,7 +140,7 @@ internal sealed partial class GroupAdmission(
     {
         try
         {
-            foreach (var former in AtSameAddress(joining, status.Membership))
+            foreach (var former in AtSameAddress(joining, status.Membership).Where(other => !other.Votes))
                 await _changes.RemoveAsync(former.Id, force: false, ct);
             if (status.Membership.Find(joining.Id) is null)
                 await _changes.AddLearnerAsync(joining, ct);

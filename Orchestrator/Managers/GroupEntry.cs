@@ -60,13 +60,15 @@ internal sealed partial class GroupEntry(
                 return false;
             if (await RecoversAsync(ct))
                 continue;
-            if (node.Status.IsRemoved || await IsRefusedForEverAsync(ct))
+            var leader = node.Status.LeaderMember;
+            if (node.Status.IsRemoved || await IsRefusedForEverAsync(leader, ct))
             {
                 LogRemoved(node.Status.Self);
                 return true;
             }
             failures = IsSettled(node.Status) ? 0 : failures + 1;
-            if (failures > 0 && await UntilAsync(IsNews, Retry.Delay(failures, _chance.Next()), ct) == Outcome.Ended)
+            if (failures > 0 && Outcome.Ended == await UntilAsync(
+                status => IsNews(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _chance.Next()), ct))
                 return false;
         }
     }
@@ -87,7 +89,37 @@ internal sealed partial class GroupEntry(
     private bool IsSettled(MemberStatus status) =>
         IsAtHome(status) && !status.Leader.IsNone && !status.IsRemoved;
 
-    private async Task<bool> IsRefusedForEverAsync(CancellationToken ct)
+    /// <summary>Also true if the same leader has another address.</summary>
+    private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
+        status.LeaderMember is { } current && current != leader;
+
+    /// <summary>A new leader ends the request, which may be waiting for addresses that no longer exist.</summary>
+    private async Task<bool> IsRefusedForEverAsync(Member? leader, CancellationToken ct)
+    {
+        using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var watching = WatchAsync();
+        try
+        {
+            return await IsRefusedAsync(outdated.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return false;
+        }
+        finally
+        {
+            await outdated.CancelAsync();
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task WatchAsync()
+        {
+            await UntilAsync(status => HasOtherLeader(status, leader), Timeout.InfiniteTimeSpan, outdated.Token);
+            await outdated.CancelAsync();
+        }
+    }
+
+    private async Task<bool> IsRefusedAsync(CancellationToken ct)
     {
         try
         {

@@ -69,6 +69,12 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public ApiContext Api => _api;
 
+    /// <summary>Null while this host is in no cluster, or is locked.</summary>
+    public RunningNode? Current => _membership;
+
+    /// <summary>Null without discovery.</summary>
+    public Func<CancellationToken, Task<DiscoveryFacts>>? ExamineDiscovery { private get; set; }
+
     public LocalEngine Engine => _membership is { } current ? _host.With(current.Description) : _host;
 
     public ILocalNetworks? Networks => _membership?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
@@ -179,6 +185,24 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var ct = either.Token;
         using var turn = await EnterAsync(ct);
         NodeRefusals.RequireOutside(Status);
+        await JoinInTurnAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
+    }
+
+    /// <summary>Does nothing on a host that is a member, or that has left a cluster.</summary>
+    /// <param name="managers">returns the addresses to keep, once this host has its certificate</param>
+    /// <exception cref="ApiException">the join failed; nothing is left of the attempt</exception>
+    public async Task JoinUnattendedAsync(
+        JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
+    {
+        using var turn = await EnterAsync(ct);
+        // The file decides, not the status: a member that failed to restart is inactive, and a join erases its log.
+        if (_stateFile.IsNewHost)
+            await JoinInTurnAsync(command, managers, ct);
+    }
+
+    private async Task JoinInTurnAsync(
+        JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
+    {
         var addresses = NodeSetup.ChooseLater(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
@@ -192,17 +216,19 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
                 ClusterId = joined.ClusterId.Value,
                 ListenAddress = addresses?.Listen.ToString() ?? command.ListenAddress,
                 AdvertiseAddress = addresses?.Advertise.ToString() ?? "",
-                Managers = [.. command.RemoteAddresses],
                 DataAddress = dataAddress,
                 Runtime = runtime,
             };
             var identity = new LiveIdentity(joined);
             var withdrawal = new JoinRollback(identity, command.RemoteAddresses, _context, _logger);
             undo.Add(withdrawal);
+            var known = await managers(identity);
+            state.Managers = [.. known];
             RunningManager? manager = null;
             if (joined.Role == NodeRole.Manager)
             {
                 (state, manager) = await _roles.BeginAsync(state, identity, command.RemoteAddresses, ct);
+                state.Managers = [.. known];
                 withdrawal.Manager = manager;
                 await manager.Role.JoinAsync(ct);
             }
@@ -222,7 +248,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (_locked is { } locked)
         {
             await _departure.RemoveTasksAsync(locked, ct);
-            _stateFile.Remove();
+            EndStoredMembership();
             Forget();
             _locked = null;
             LogLeft(_logger, locked.ClusterId);
@@ -271,7 +297,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
 
     public async Task<HostFacts> ExamineAsync(CancellationToken ct) =>
-        await _facts.ReadAsync(_membership, ct) with { Node = Status };
+        await _facts.ReadAsync(_membership, ct) with
+        {
+            Discovery = ExamineDiscovery is { } examine ? await examine(ct) : null, Node = Status,
+        };
 
     /// <summary>Stops this manager, changes its log and starts it again. Once begun it comes to its end.</summary>
     private async Task<string> ForceNewClusterAsync(InitCommand command)
@@ -445,12 +474,20 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task EndAsync(RunningNode current)
     {
-        _stateFile.Remove();
+        EndStoredMembership();
         _api.Manager = null;
         _membership = null;
         await _departure.LeaveNetworksAsync(current.LeaveNetworksAsync);
         await current.DisposeAsync();
         Forget();
+    }
+
+    private void EndStoredMembership()
+    {
+        if (_context.Options.JoinTokenFile is null)
+            _stateFile.Remove();
+        else
+            _stateFile.Retire();
     }
 
     /// <summary>Of an earlier membership whose end was not clean.</summary>

@@ -82,8 +82,8 @@ internal static class NodeSetup
     };
 
     /// <summary>
-    /// A manager listens where it began to; under what address others reach it, the daemon's settings say, else what
-    /// was stored.
+    /// The daemon's advertise address overrides the stored one. A manager that listened on only its advertised address
+    /// follows it to another address of this host; any other keeps its listen address.
     /// </summary>
     /// <exception cref="OptionException">a stored address is damaged, or the setting cannot be used</exception>
     public static AddressChoice AddressesOf(StoredNode state, DaemonOptions options)
@@ -93,7 +93,13 @@ internal static class NodeSetup
             return new AddressChoice(listen, AddressIn(state.AdvertiseAddress, "advertise"));
         try
         {
-            return AddressChoice.From("", options.Advertise, listen, AddressChoice.OfThisHost());
+            var host = AddressChoice.OfThisHost();
+            var chosen = AddressChoice.From("", options.Advertise, listen, host);
+            var address = chosen.Advertise.Address;
+            var follows = IPEndPoint.TryParse(state.AdvertiseAddress, out var former)
+                && former.Address.Equals(listen.Address)
+                && (IPAddress.IsLoopback(address) || host.Any(own => own.Address.Equals(address)));
+            return follows ? chosen with { Listen = new IPEndPoint(address, listen.Port) } : chosen;
         }
         catch (FormatException exception)
         {

@@ -84,7 +84,7 @@ internal sealed partial class TrustKeeper(
         {
             await _suspected.WaitAsync(ct);
             foreach (var manager in roster.Known)
-                if (await TryCatchUpAsync(manager, ct))
+                if (await TryCatchUpAsync(manager, LogLevel.Warning, ct))
                     break;
             var pause = Retry.Delay(Interlocked.Increment(ref _failedCatchUps), agent.Chance.Next());
             await Task.Delay(pause, agent.Clock, ct);
@@ -125,7 +125,9 @@ internal sealed partial class TrustKeeper(
         return true;
     }
 
-    private async Task<bool> TryCatchUpAsync(string manager, CancellationToken ct)
+    /// <summary>Follows missed CA rotations, if that manager proves them with this node's CA.</summary>
+    /// <param name="refusal">the level at which a refusal is logged</param>
+    public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusal, CancellationToken ct)
     {
         var identity = agent.Identity.Current;
         try
@@ -142,7 +144,7 @@ internal sealed partial class TrustKeeper(
             or UnauthorizedAccessException)
         {
             var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken };
-            LogNotCaughtUp(isExpected ? LogLevel.Debug : LogLevel.Warning, manager, e.Message);
+            LogNotCaughtUp(isExpected ? LogLevel.Debug : refusal, manager, e.Message);
             return false;
         }
     }

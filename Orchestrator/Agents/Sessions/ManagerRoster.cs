@@ -31,6 +31,8 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     private SessionSettings _settings = new();
     private string? _answered;
     private string? _hinted;
+    private string? _suggested;
+    private volatile bool _hasSession;
     private string _leader = "";
     private int _failures;
     private int _electionTries;
@@ -40,6 +42,9 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
 
     /// <summary>null when no manager is known.</summary>
     public string? Current => Volatile.Read(ref _hinted) ?? First(Volatile.Read(ref _order));
+
+    /// <summary>True from <see cref="Succeeded"/> until <see cref="Failed"/>.</summary>
+    public bool HasSession => _hasSession;
 
     /// <summary>All that are known, the one to try next first.</summary>
     public ImmutableArray<string> Known => [.. Volatile.Read(ref _order)];
@@ -71,9 +76,14 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         Volatile.Write(ref _order, [.. all.Distinct(StringComparer.Ordinal)]);
     }
 
+    /// <summary>From any thread. The address is tried once, and stays known only if it takes the session.</summary>
+    public void Suggest(string manager) => Volatile.Write(ref _suggested, manager);
+
     /// <summary>The current one has taken the session.</summary>
     public void Succeeded()
     {
+        _hasSession = true;
+        Volatile.Write(ref _suggested, null);
         if (Current is { } current)
             Volatile.Write(ref _order, [current, .. _order.Remove(current)]);
         _answered = Current;
@@ -98,12 +108,17 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     {
         var (tried, wasHinted, leader) = (Current, _hinted is not null, _leader);
         Volatile.Write(ref _hinted, null);
-        _leader = "";
+        (_leader, _hasSession) = ("", false);
         if (First(_order) is { } first && first == tried)
             Volatile.Write(ref _order, _order.RemoveAt(0).Add(first));
         if (leader.Length > 0 && leader != tried && !wasHinted)
         {
             Volatile.Write(ref _hinted, leader);
+            return TimeSpan.Zero;
+        }
+        if (Interlocked.Exchange(ref _suggested, null) is { } suggested)
+        {
+            Volatile.Write(ref _hinted, suggested);
             return TimeSpan.Zero;
         }
         _failures++;

@@ -23,6 +23,7 @@ public static class Diagnosis
     public static ImmutableArray<Finding> Of(HostFacts facts) =>
     [
         OfNode(facts),
+        .. facts.Discovery is { } discovery ? DiscoveryDiagnosis.Of(discovery) : [],
         .. facts.Group is { } group ? GroupDiagnosis.Of(group) : [],
         .. Of(facts.Disk),
         .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],

@@ -20,6 +20,8 @@ public sealed record HostFacts
 
     /// <summary>Where tasks or published ports use networks.</summary>
     public NetworkFacts? Networks { get; init; }
+
+    public DiscoveryFacts? Discovery { get; init; }
 }
 
 /// <summary>The disk below the data directory.</summary>

@@ -66,6 +66,16 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     }
 
     /// <summary>
+    /// A discovered address at which the member's certificate was seen. The address that the member itself sends on
+    /// connecting replaces it.
+    /// </summary>
+    public void Suggest(MemberId member, string address)
+    {
+        if (!LinkTo(member).IsUp)
+            Introduce(member, address);
+    }
+
+    /// <summary>
     /// A member's stream to this one begins. What it said before counts no more: it may run another version.
     /// </summary>
     /// <param name="format">of commands, the newest that it reads</param>
