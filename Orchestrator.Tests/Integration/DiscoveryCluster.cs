@@ -44,9 +44,9 @@ internal sealed class DiscoveryCluster : IAsyncDisposable
     public async Task<DaemonProcess> StartAsync(int host, string? role)
     {
         var name = $"h{host}";
-        var settings = new JsonObject { ["ui-addr"] = "none", ["plugin-dir"] = $"{Programs.RepositoryRoot}/examples/plugins" };
-        if (!Url.StartsWith("zk:", StringComparison.Ordinal))
-            settings.Remove("plugin-dir");
+        var settings = new JsonObject { ["ui-addr"] = "none" };
+        if (Directory.Exists(_directory.Child("plugins")))
+            settings["plugin-dir"] = _directory.Child("plugins");
         if (role is not null)
             (settings["discovery"], settings["discovery-opts"], settings["join-token-file"]) =
                 (Url, JsonSerializer.SerializeToNode(Options), TokenFile(role));
@@ -76,6 +76,16 @@ internal sealed class DiscoveryCluster : IAsyncDisposable
         var tokens = (await manager.Api.ReadAsync("/swarm"))["JoinTokens"]!;
         await File.WriteAllTextAsync(TokenFile("worker"), $"{tokens["Worker"]}\r\n", Encoding.UTF8);
         await File.WriteAllTextAsync(TokenFile("manager"), $"{tokens["Manager"]}\r\n", Encoding.Unicode);
+    }
+
+    /// <summary>A copy, because the daemon refuses files that others may write, as they may in a clone.</summary>
+    public void InstallPlugin(string name)
+    {
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        var plugins = Directory.CreateDirectory(_directory.Child("plugins"), OwnerOnly);
+        var folder = Directory.CreateDirectory(Path.Combine(plugins.FullName, name), OwnerOnly);
+        foreach (var file in new DirectoryInfo($"{Programs.RepositoryRoot}/examples/plugins/{name}").GetFiles())
+            file.CopyTo(Path.Combine(folder.FullName, file.Name)).UnixFileMode = OwnerOnly;
     }
 
     public Task WriteListAsync(IEnumerable<int> hosts) => File.WriteAllLinesAsync(ListFile, hosts.Select(Address));

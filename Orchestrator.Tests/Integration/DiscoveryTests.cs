@@ -74,6 +74,7 @@ internal sealed class DiscoveryTests
     [Test, Category("Long")]
     public async Task Nodes_join_and_find_moved_managers_through_the_ZooKeeper_plugin()
     {
+        _cluster.InstallPlugin("zk");
         await File.WriteAllTextAsync(_server.PathOf("password"), "hunter2\r\n");
         _cluster.Options = [.. _server.WriteCertificates(), "username=swarmnet", $"password-file={_server.PathOf("password")}"];
         await ThroughStoreAsync("zk", () => _server.StartZooKeeperAsync(tls: true));
