@@ -76,7 +76,7 @@ public sealed class DiscoveryParserTests
     {
         Assert.That(DnsMessage.IsResponseTo(SrvResponse, DnsMessage.Query(7, "s.test.", DnsRecordType.Srv)));
         Assert.That(DnsMessage.IsResponseTo(SrvResponse, DnsMessage.Query(8, "s.test", DnsRecordType.Srv)), Is.False);
-        Assert.That(DnsMessage.ReadAnswers(SrvResponse, DnsRecordType.Srv).Single(), Is.EqualTo(new DnsHost("m.test.", 2377)));
+        Assert.That(DnsMessage.ReadAnswers(SrvResponse, DnsRecordType.Srv).Single(), Is.EqualTo(new DnsTarget("m.test.", 2377)));
     }
 
     [Test]

@@ -29,7 +29,7 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
     ];
 
     /// <exception cref="DiscoveryException">no server gave a valid response</exception>
-    public async Task<ImmutableArray<DnsHost>> QueryAsync(string name, DnsRecordType type, CancellationToken ct)
+    public async Task<ImmutableArray<DnsTarget>> QueryAsync(string name, DnsRecordType type, CancellationToken ct)
     {
         var problem = "/etc/resolv.conf has no name server";
         foreach (var server in servers)

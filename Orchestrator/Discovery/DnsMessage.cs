@@ -13,7 +13,7 @@ internal enum DnsRecordType : ushort
 
 /// <param name="Host">the address of an A or AAAA record, or the target of an SRV record</param>
 /// <param name="Port">0 except in an SRV record</param>
-internal readonly record struct DnsHost(string Host, int Port);
+internal readonly record struct DnsTarget(string Host, int Port);
 
 /// <summary>The client's side of RFC 1035, for address records and the SRV records of RFC 2782.</summary>
 internal static class DnsMessage
@@ -37,7 +37,7 @@ internal static class DnsMessage
 
     /// <summary>The answers of one type. A recursive server has already followed aliases.</summary>
     /// <exception cref="InvalidDataException">the response is malformed, or reports a failure</exception>
-    public static ImmutableArray<DnsHost> ReadAnswers(ReadOnlySpan<byte> response, DnsRecordType type)
+    public static ImmutableArray<DnsTarget> ReadAnswers(ReadOnlySpan<byte> response, DnsRecordType type)
     {
         if ((Slice(response, 3, 1)[0] & 0x0F) is not (0 or NoSuchName) and var code)
             throw new InvalidDataException(code switch
@@ -49,7 +49,7 @@ internal static class DnsMessage
         var at = HeaderBytes;
         for (var questions = Number(response, 4); questions > 0; questions--)
             at = ReadName(response, at).End + 4;
-        var hosts = ImmutableArray.CreateBuilder<DnsHost>();
+        var hosts = ImmutableArray.CreateBuilder<DnsTarget>();
         for (var answers = Number(response, 6); answers > 0; answers--)
         {
             at = ReadName(response, at).End;
@@ -57,8 +57,9 @@ internal static class DnsMessage
             if (Number(response, at) == (int)type)
                 hosts.Add((type, data.Length) switch
                 {
-                    (DnsRecordType.A, 4) or (DnsRecordType.Aaaa, 16) => new DnsHost(new IPAddress(data).ToString(), 0),
-                    (DnsRecordType.Srv, > 6) => new DnsHost(ReadName(response, at + 16).Name, Number(data, 4)),
+                    (DnsRecordType.A, 4) or (DnsRecordType.Aaaa, 16) =>
+                        new DnsTarget(new IPAddress(data).ToString(), 0),
+                    (DnsRecordType.Srv, > 6) => new DnsTarget(ReadName(response, at + 16).Name, Number(data, 4)),
                     _ => throw Malformed(),
                 });
             at += 10 + data.Length;
