@@ -74,7 +74,8 @@ internal sealed class DiscoveryServer : IAsyncDisposable
         await StartAsync(
         [
             Require("java"), "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Dzookeeper.jmx.log4j.disable=true",
-            "-cp", $"{ZooKeeperJar}:/usr/share/java/netty-all.jar", "org.apache.zookeeper.server.ZooKeeperServerMain", PathOf("zoo.cfg"),
+            "-cp", string.Join(':', Directory.GetFiles("/usr/share/java", "netty-*.jar").Prepend(ZooKeeperJar)),
+            "org.apache.zookeeper.server.ZooKeeperServerMain", PathOf("zoo.cfg"),
         ]);
     }
 
