@@ -34,7 +34,7 @@ public sealed class DiscoveryResponseTests
         await File.WriteAllTextAsync(directory.Child("token"), "hunter2");
         var options = $"ca-file={directory.Child("ca")}" + (scheme == "consul" ? $" token-file={directory.Child("token")}" : "");
         var source = DiscoverySources.Create(
-            DiscoverySettingsTests.Read($"{scheme}://{server.Authority}", options).Discovery!, NoPlugins.Instance, TimeProvider.System);
+            DiscoverySettingsTests.Read($"{scheme}://{server.Authority}", options).Discovery!, NoPlugins.Instance, new FakeTimeProvider());
 
         Assert.That(() => source.ListAsync(default), Throws.TypeOf<DiscoveryException>().With.Message.Contains(message));
         Assert.That(server.Requests, Has.Count.EqualTo(1));
