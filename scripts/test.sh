@@ -86,12 +86,13 @@ install_prerequisites() {
   local packages=(docker.io pebble restic iptables nftables iproute2 conntrack busybox-static dnsmasq-base python3-msgpack strace curl
     prometheus chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
-  [[ $tier != long ]] || packages+=(debootstrap)
+  [[ $tier != long ]] || packages+=(debootstrap etcd-server etcd-client zookeeper python3-kazoo)
   scripts/need-packages.sh "${packages[@]}" || return
   # Ahead of the tests, whose timeouts leave no room for downloads.
   if command -v npm >/dev/null; then scripts/oidc-provider/install.sh || return; fi
   ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; } || return
   if ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache tools; fi
+  if [[ $tier == long ]] && ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache consul; fi
 }
 
 build_native() {

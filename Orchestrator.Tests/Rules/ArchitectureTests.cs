@@ -34,15 +34,15 @@ public sealed class ArchitectureTests
         ["Certificates"] = ["Allocation", "Store", "Model", "Security", "Primitives"],
         ["Histories"] = ["Utilization", "Store", "Model", "Security", "Serialization", "Primitives"],
         ["Plugins"] = ["Store", "Model", "Serialization", "Primitives"],
-        ["Discovery"] = ["Plugins", "Model", "Security", "Primitives"],
+        ["Discovery"] = ["Plugins", "Model", "Security", "Serialization", "Primitives"],
         ["Hooks"] = ["Api", "Plugins", "Store", "Model", "Security", "Primitives"],
         ["Api"] =
         [
             "Store", "Model", "Registries", "Consensus", "Security", "Orchestration", "Scheduling", "Allocation", "Serialization",
             "Primitives", "Utilization", "Plugins",
         ],
-        ["Configuration"] = ["Api", "Cli", "Consensus", "Model", "Registries", "Primitives"],
-        ["Infrastructure"] = ["Configuration", "Api", "Model", "Security", "Primitives"],
+        ["Configuration"] = ["Api", "Cli", "Consensus", "Discovery", "Model", "Registries", "Primitives"],
+        ["Infrastructure"] = ["Configuration", "Api", "Plugins", "Model", "Security", "Primitives"],
         ["WebUi"] = ["Infrastructure", "Configuration", "Api", "Cli", "Model", "Security", "Primitives"],
         ["Roles"] = BelowRoles,
         ["Recovery"] = ["Roles", .. BelowRoles],

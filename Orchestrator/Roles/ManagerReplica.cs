@@ -76,6 +76,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public RaftNode Node { get; }
 
+    public PeerTransport Transport => _transport;
+
     public KeyFollower Keys { get; }
 
     public HistoryStore History { get; }

@@ -49,6 +49,8 @@ internal sealed class RunningNode : IAsyncDisposable
 
     public LiveIdentity Identity => _identity;
 
+    public Agent Agent => _agent;
+
     /// <summary>Null while this node is a worker.</summary>
     public RunningManager? Manager => _manager;
 
