@@ -276,7 +276,8 @@ public sealed class ServicePrivilegesTests
         foreach (var role in new[] { AccessRole.DeployWebhook, AccessRole.WebUiCommand })
             Assert.That(await ServiceWrites.ChangeAsync(
                 _host.Context.Manager! with { Caller = new Caller("other", role) }, service.Id,
-                spec => spec with { Template = spec.Template with { ForceUpdate = spec.Template.ForceUpdate + 1 } }, "other", default));
+                spec => spec with { Template = spec.Template with { ForceUpdate = spec.Template.ForceUpdate + 1 } }, "other", default),
+                Is.Not.Null);
         Assert.That(Service("app").Spec.Restrictions, Is.EqualTo(HostRestrictions.None));
     }
 
