@@ -53,6 +53,9 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return this;
     }
 
+    /// <summary>Replaces all scripted answers of the route.</summary>
+    public void Set(string route, string body) => routes[route] = new([(200, Encoding.UTF8.GetBytes(body))]);
+
     private async Task AnswerAsync(HttpContext context)
     {
         using var reader = new StreamReader(context.Request.Body);

@@ -51,6 +51,62 @@ public sealed class CutoverPlanTests
     }
 
     [Test]
+    public void A_replica_without_a_task_does_not_silently_get_the_copy_of_another()
+    {
+        var clusters = new TwoClusters();
+        clusters.Add("db", "bc", Volume("data"));
+        clusters.Tasks[1].Status.State = "failed";
+        Assert.That(Open(clusters.Plan("db").Findings).Single(), Does.Contain("db.2 has no running task").And.Contain("data=b"));
+        clusters.Choices["data"] = "b";
+        Assert.That(Open(clusters.Plan("db").Findings), Is.Empty);
+    }
+
+    [Test]
+    public void A_running_job_outside_the_stack_is_a_second_writer()
+    {
+        var clusters = new TwoClusters();
+        clusters.Add("db", "b", Volume("data"));
+        clusters.Add("restore", "b", Volume("data"), spec => spec.Mode = new() { ReplicatedJob = new() });
+        clusters.Containers[1] = clusters.Containers[1] with { Volumes = [Volume("data")] };
+        Assert.That(Open(clusters.Plan("db").Findings).Single(), Does.Contain("restore.1 on b also writes"));
+    }
+
+    [TestCase(0, "blocked")]
+    [TestCase(1, "blocked")]
+    [TestCase(2, "needs --accept anonymous-volume")]
+    [TestCase(-1, "needs --accept anonymous-volume")]
+    public void An_anonymous_volume_needs_a_task_history_that_keeps_it(long limit, string expected)
+    {
+        var clusters = new TwoClusters();
+        clusters.Old = clusters.Old with { TaskHistoryLimit = limit };
+        clusters.Add("db", "b", Volume(null!));
+        Assert.That(Open(clusters.Plan("db").Findings).Single(), Does.StartWith(expected));
+    }
+
+    [Test]
+    public void A_container_outside_swarmnet_may_have_an_anonymous_volume()
+    {
+        var clusters = new TwoClusters();
+        clusters.Add("db", "c");
+        clusters.NewNodes.RemoveAt(2);
+        clusters.Containers.Clear();
+        Assert.That(Open(clusters.Plan("db").Findings).Single(), Does.Contain("anonymous-volume: service db: swarmnet cannot see"));
+    }
+
+    [TestCase("b", false, "node.hostname==b")]
+    [TestCase("abc", false, "")]
+    [TestCase("b", true, "")]
+    public void A_network_volume_that_other_nodes_would_create_empty_keeps_the_service_on_its_host(
+        string hosts, bool isInSpec, string constraints)
+    {
+        var clusters = new TwoClusters();
+        var driver = new DriverDto { Name = "local", Options = new Dictionary<string, string> { ["type"] = "nfs" } };
+        clusters.Volumes.AddRange(hosts.Select(host => new HostVolume($"{host}", "data", driver)));
+        clusters.Add("db", "b", Volume("data") with { VolumeOptions = isInSpec ? new() { DriverConfig = driver } : null });
+        Assert.That(Constraints(clusters.Plan("db")), Is.EqualTo(constraints));
+    }
+
+    [Test]
     public void A_host_that_only_has_the_same_name_does_not_get_the_database()
     {
         var clusters = new TwoClusters();

@@ -21,6 +21,12 @@ public sealed class ImportCommandTests
            {"Image":"app:1","Secrets":[{"SecretID":"key","SecretName":"key","File":{"Name":"key"}}]}}}}}}
         """;
 
+    private const string Empty = """{"networks":{},"configs":{},"secrets":{},"services":{}}""";
+
+    private const string Web = """
+        {"Name":"web","Mode":{"Replicated":{"Replicas":1}},"TaskTemplate":{"ContainerSpec":{"Image":"app:1"},"Placement":{}}}
+        """;
+
     private static readonly byte[] Binary = [0xEF, 0xBB, 0xBF, 0, 0xFF, 13, 10];
 
     private static IEnumerable<string> Cases => DockerStacksTests.ValidCases;
@@ -63,6 +69,42 @@ public sealed class ImportCommandTests
         Assert.That(outcome.Error, Does.Contain("No such image"));
         Assert.That(swarm.Seen.Last().Method, Is.EqualTo("DELETE"));
         Assert.That(host.State.Configs, Is.Empty);
+    }
+
+    [Test]
+    public async Task A_cutover_that_is_taken_over_at_any_step_leaves_no_service_in_swarmnet()
+    {
+        await using var host = await ClusterAsync();
+        await using var swarm = await SwarmAsync(JsonNode.Parse(Empty)!);
+        // The sixth read follows the check after the creation, so a rollback finds the service by itself.
+        for (var step = 1; step <= 5; step++)
+        {
+            var (reads, last) = (0, step);
+            Serve(swarm, JsonNode.Parse(Web)!.AsObject(), (request, spec) => request is { Method: "GET", Path: "/services/web" }
+                && ++reads == last ? (CutoverRecord.Begin(spec, "other") with { Owner = 99 }).Store(spec) : spec);
+            var outcome = await RunAsync(host, "import", "cutover", "--from", swarm.Address, "web");
+            Assert.That(outcome.Error, Does.Contain("another command has taken over"), $"step {step}");
+            Assert.That(outcome.Out.Contains("Removing service web", StringComparison.Ordinal), Is.EqualTo(step == 5));
+            Assert.That(host.State.Services, Is.Empty, $"step {step}");
+        }
+    }
+
+    [Test]
+    public async Task A_rollback_does_not_start_Swarm_next_to_a_service_that_was_created_after_its_plan()
+    {
+        await using var host = await ClusterAsync();
+        await using var swarm = await SwarmAsync(JsonNode.Parse(Empty)!);
+        var web = JsonNode.Parse(Web)!.AsObject();
+        var record = CutoverRecord.Begin(web, (string)(await host.GetAsync("/swarm")).Json["ID"]!);
+        Serve(swarm, (record with { Phase = CutoverPhase.Switching }).Constrain(web, [CutoverRecord.Hold]), (request, spec) =>
+        {
+            if (request.Method == "POST")
+                host.CreateServiceAsync("web").GetAwaiter().GetResult();
+            return spec;
+        });
+        var outcome = await RunAsync(host, "import", "rollback", "--from", swarm.Address, "web");
+        Assert.That(outcome.Error, Does.Contain("another command has just created service web"));
+        Assert.That(swarm.Seen.Single(request => request.Method == "POST").Body, Does.Contain(CutoverRecord.Hold));
     }
 
     [TestCase("swarm", "--from is required")]
@@ -134,6 +176,23 @@ public sealed class ImportCommandTests
                where mount.Type == Orchestrator.Model.MountType.Volume
                select $"{service.Id} {mount.Source} {mount.Target}",
         ];
+    }
+
+    /// <summary>Makes the swarm store the updates of its only service.</summary>
+    /// <param name="interfere">returns the spec that the request meets</param>
+    private static void Serve(FakeDaemon swarm, JsonObject spec, Func<SeenRequest, JsonObject, JsonObject> interfere)
+    {
+        var version = 1;
+        swarm.Set("POST /services/web/update", "{}");
+        swarm.OnRequest = request =>
+        {
+            spec = interfere(request, spec);
+            if (request.Method == "POST")
+                (spec, version) = (JsonNode.Parse(request.Body)!.AsObject(), version + 1);
+            var service = new JsonObject { ["ID"] = "web", ["Version"] = new JsonObject { ["Index"] = version }, ["Spec"] = spec.DeepClone() };
+            swarm.Set("GET /services/web", service.ToJsonString());
+            swarm.Set("GET /services", $"[{service.ToJsonString()}]");
+        };
     }
 
     private static string AddressOf(ApiHost host) => host.Address.Replace("http:", "tcp:", StringComparison.Ordinal);

@@ -101,6 +101,32 @@ public sealed class ReturnPlanTests
         var step = Plan(clusters).Services.Single();
         Assert.That((step.IsBySlot, string.Join(' ', step.Record.Places)), Is.EqualTo((true, "old-c old-a old-c")));
         Assert.That(Constraints(clusters), Is.EqualTo("node.id!=old-b"));
+        clusters.Tasks.Add(new() { ServiceId = "shop_etcd", Slot = 2, NodeId = "old-a", DesiredState = "running" });
+        Assert.That(step.Misplaced(clusters.Scene.Old), Is.Null);
+        clusters.Tasks[0].NodeId = "old-c";
+        Assert.That(step.Misplaced(clusters.Scene.Old), Is.EqualTo("Swarm put slot 2 on c, but its data is on a"));
+    }
+
+    [TestCase("ac", 1)]
+    [TestCase("aac", null)]
+    public void Replicas_with_a_copy_each_return_to_separate_nodes(string hosts, int? limit)
+    {
+        var clusters = new TwoClusters();
+        var original = clusters.Add("shop_db", hosts, Volume("data")).ToJsonString();
+        clusters.CutOver(CutoverPhase.Moved, "shop");
+        var step = Plan(clusters).Services.Single();
+        var spec = step.Record.Constrain(clusters.Specs["shop_db"], [], perNode: step.PerNode);
+        Assert.That((int?)spec["TaskTemplate"]!["Placement"]!["MaxReplicas"], Is.EqualTo(limit));
+        Assert.That(step.Record.Restore(spec).ToJsonString(), Is.EqualTo(original));
+    }
+
+    [Test]
+    public void A_writer_without_a_task_blocks_the_rollback()
+    {
+        var clusters = Moved();
+        var spec = new ServiceSpecDto { Name = "nightly", TaskTemplate = new() { ContainerSpec = new() { Mounts = [Volume("data")] } } };
+        clusters.New = clusters.New with { Services = [.. clusters.New.Services, new() { Id = "job", Spec = spec }] };
+        Assert.That(Open(Plan(clusters).Findings).Single(), Does.Contain("nightly uses it"));
     }
 
     [Test]
@@ -117,6 +143,7 @@ public sealed class ReturnPlanTests
         var clusters = Moved();
         clusters.Add("shop_db", "b");
         Assert.That(Plan(clusters).Removed, Is.Empty);
+        Assert.That(Open(Plan(clusters).Findings).Single(), Does.Contain("both may be running"));
     }
 
     [Test]

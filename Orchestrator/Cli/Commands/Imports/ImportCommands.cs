@@ -162,14 +162,14 @@ internal static class ImportCommands
         var scene = await import.ReadAsync(ct);
         await import.Old.RemoveReadersAsync(ct);
         var plan = new ReturnPlan(scene, Named(run) ?? [.. scene.Units]);
-        foreach (var unit in run.Arguments.Except(plan.Units))
-            import.Log($"{unit} is not cut over.");
-        if (plan.Services.Count == 0)
-            return ExitCode.Ok;
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
         import.Require(
             plan.Findings.Where(finding => finding.Blocks || plan.Removed.Count > 0),
             "the rollback has open points, so nothing was changed");
+        foreach (var unit in run.Arguments.Except(plan.Units))
+            import.Log($"{unit} is not cut over.");
+        if (plan.Services.Count == 0)
+            return ExitCode.Ok;
         foreach (var note in plan.Findings.Where(finding => finding.Risk is null))
             run.Error.WriteLine(note);
         await new StackReturn(import, scene.Old, plan).RunAsync(ct);

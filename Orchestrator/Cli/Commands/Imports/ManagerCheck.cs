@@ -35,12 +35,19 @@ internal static class ManagerCheck
                     && TaskStorage.Of(move.Old, cluster).Any(one => one is { IsOnHost: true, Mount.ReadOnly: false }))
                     findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
                         + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
-                if (!checksPlacement || move.Old.IsHandedOver
-                    || placement.Placed >= Math.Min(placement.Tasks, move.Record.Running))
+                if (!checksPlacement || move.Old.IsHandedOver)
                     continue;
-                var text = $"only {placement.Placed} of {placement.Tasks} tasks fit on " + (move.DataHosts.Count > 0
+                // The total also fits if all tasks go to some of the hosts, where they would share a copy.
+                foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && move.Record.Running > 0))
+                    if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } refused)
+                        findings.Add(ImportFinding.Blocker(
+                            subject, $"no task fits on {host}, where some of its data is: {refused.Next.Reason}"));
+                var wanted = move.Old.IsGlobal ? move.Record.Running : placement.Tasks;
+                if (placement.Placed >= Math.Min(wanted, move.Record.Running))
+                    continue;
+                var text = $"only {placement.Placed} of {wanted} tasks fit on " + (move.DataHosts.Count > 0
                     ? $"{ImportScene.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
-                findings.Add(move.DataHosts.Count > 0
+                findings.Add(move.DataHosts.Count > 0 || placement.Tasks == 0
                     ? ImportFinding.Blocker(subject, $"{text}: {placement.Next.Reason}")
                     : ImportFinding.Warning(ImportRisks.Placement, subject, $"{text}: {placement.Next.Reason}"));
             }

@@ -45,11 +45,13 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             if (!networks.Exists(one => one.Id == id || one.Name == id) && await FindNetworkAsync(id, ct) is { } found)
                 networks.Add(found);
         var plugins = await _api.ListServicesAsync(FilterSyntax.ToJson([new("runtime", "plugin")]), false, ct);
+        var settings = cluster["Spec"]?.Deserialize(WireJson.Default.SwarmSpecDto);
         return new OldSwarm
         {
             NodeId = (string?)info["NodeID"] ?? "",
             DataPort = (uint?)cluster["DataPathPort"] is > 0 and var port ? port : DefaultDataPort,
-            LogDriver = cluster["Spec"]?.Deserialize(WireJson.Default.SwarmSpecDto)?.TaskDefaults?.LogDriver,
+            LogDriver = settings?.TaskDefaults?.LogDriver,
+            TaskHistoryLimit = settings?.Orchestration?.TaskHistoryRetentionLimit,
             Services = [.. services[false]],
             SecretReaders = [.. services[true].Select(service => service.Name)],
             PluginServices =
@@ -70,6 +72,9 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
     {
         Nodes = await _api.ListNodesAsync(null, ct), Tasks = await _api.ListTasksAsync([], ct),
     });
+
+    public async Task<JsonObject> ReadSpecAsync(string id, CancellationToken ct) =>
+        (await GetAsync("services", id, ct))["Spec"]!.AsObject();
 
     /// <summary>Keeps the stored registry credentials. Swarm itself changes versions too, so conflicts are retried.
     /// </summary>
@@ -140,13 +145,15 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
 
     private static ApiBody Body(JsonObject json) => new(Encoding.UTF8.GetBytes(json.ToJsonString()));
 
+    private async Task<JsonNode> GetAsync(string collection, string id, CancellationToken ct) => (await CallAsync(
+        () => _api.GetDocumentAsync(ApiQuery.Path(collection, id), () => WireJson.Default.String, ct))).Json;
+
     private async Task ChangeAsync(
         string collection, string id, Func<JsonObject, JsonObject> change, CancellationToken ct)
     {
         for (var attempt = 1; ; attempt++)
         {
-            var current = (await CallAsync(
-                () => _api.GetDocumentAsync(ApiQuery.Path(collection, id), () => WireJson.Default.String, ct))).Json;
+            var current = await GetAsync(collection, id, ct);
             var path = ApiQuery.With(
                 ApiQuery.Path(collection, id, "/update"), ApiQuery.Version((ulong?)current["Version"]?["Index"] ?? 0));
             var body = Body(change(current["Spec"]!.AsObject()));

@@ -1,8 +1,8 @@
-using System.Text.Json.Nodes;
 using Orchestrator.Cli.Commands.Imports.Planning;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Stacks;
+using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Cli.Convergence;
 using Orchestrator.Cli.Specs;
@@ -33,11 +33,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             }
             await MarkAsync(CutoverPhase.Switching, ct);
             foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
-            {
-                import.Log($"Creating service {move.Old.Name}");
-                await ServiceUpdateCalls.CreateAsync(
-                    Run, ManagerCheck.WithIds(move.Spec, cluster), credentials[move.Old.Name], ct);
-            }
+                await CreateAsync(move, credentials[move.Old.Name], ct);
             await WatchAsync(ct);
             await MarkAsync(CutoverPhase.Moved, ct);
         });
@@ -45,22 +41,38 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
 
     private async Task StopAsync(CancellationToken ct)
     {
-        foreach (var move in plan.Services.Where(move => !move.Old.IsHandedOver))
+        foreach (var move in plan.Services)
         {
-            import.Log($"Stopping Swarm service {move.Old.Name}");
-            await import.Old.ChangeServiceAsync(move.Old.Id, spec =>
-                JsonNode.DeepEquals(CutoverRecord.Of(spec)?.Restore(spec) ?? spec, move.Old.Original)
-                    ? move.Record.Constrain(spec, [CutoverRecord.Hold])
-                    : throw new CliException(ExitCode.Conflict, $"Swarm service {move.Old.Name} has just been changed"),
-                ct);
+            if (!move.Old.IsHandedOver)
+                import.Log($"Stopping Swarm service {move.Old.Name}");
+            await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.Hold]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {
+            await import.Old.RequireClaimsAsync(plan.Services.Select(move => move.Old), token);
             // Tasks first: a container cannot start after its task has ended.
             var old = await import.Old.ReadTasksAsync(token);
             return plan.OldLeftovers(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(one => one.Text);
         }, ct);
-        await import.Old.PauseOnlyAsync([], ct);
+        // Only such a service's rollback pauses nodes. The rollback of another stack may need its pauses now.
+        if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
+            await import.Old.PauseOnlyAsync([], ct);
+    }
+
+    /// <summary>
+    /// A rollback claims the service first, and lists swarmnet's services second. So either it finds this one, or the
+    /// second check here fails.
+    /// </summary>
+    private async Task CreateAsync(ServiceMove move, string? credentials, CancellationToken ct)
+    {
+        import.Log($"Creating service {move.Old.Name}");
+        await import.Old.RequireClaimsAsync([move.Old], ct);
+        var id = await ServiceUpdateCalls.CreateAsync(Run, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
+        if (await import.Old.IsClaimedAsync(move.Old, CancellationToken.None))
+            return;
+        import.Log($"Removing service {move.Old.Name} from swarmnet");
+        await Run.Api.RemoveServiceAsync(id, CancellationToken.None);
+        throw CutoverClaim.Lost(move.Old);
     }
 
     /// <summary>Also makes the previous spec a stopped one, so that <c>docker service rollback</c> starts nothing.
@@ -68,18 +80,23 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task MarkAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)
-            await import.Old.ChangeServiceAsync(move.Old.Id, spec =>
-                CutoverRecord.Of(spec) is { Phase: not CutoverPhase.Returning }
-                    ? (move.Record with { Phase = phase }).Store(spec)
-                    : throw new CliException(
-                        ExitCode.Conflict, $"another command has started Swarm service {move.Old.Name} again"),
-                ct);
+            await import.Old.ChangeClaimedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
     }
 
     /// <summary>A service that did not run in Swarm is not expected to run now.</summary>
     private async Task WatchAsync(CancellationToken ct)
     {
         var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();
+        // A global service looks converged until its first task exists.
+        if (running.FindAll(service => service.IsGlobal) is [_, ..] global)
+            await import.WaitAsync("the tasks of global services", async token =>
+            {
+                var missing = new List<string>();
+                foreach (var service in global)
+                    if (await Run.Api.ListTasksAsync([new("service", service.Name)], token) is [])
+                        missing.Add($"{service.Name} has no task: see swarmnet explain {service.Name}");
+                return missing;
+            }, ct);
         foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))
             if (stack.Key is { } name)
                 await new StackWatcher(Run, name, StackNames.Filter(name)).WatchAsync(
@@ -99,7 +116,8 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
                 foreach (var service in publishing)
                     closed.AddRange(((await Run.Api.ExplainServiceAsync(service.Name, token)).Closed ?? [])
                         .Select(port => $"{service.Name} is not published on {port.Name}: {port.Why}"));
-                return closed;
+                return closed.Count == 0 ? closed : closed.Prepend(
+                    "If dockerd still holds a port of a stopped Swarm service, restart Docker on that node.");
             }, ct);
     }
 }

@@ -9,8 +9,13 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
     public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
     {
         // Stored first, because the places of bind mounts and the ids disappear with swarmnet's services.
-        foreach (var step in plan.Services.Where(step => step.Record.IsHandedOver || plan.Removed.Count > 0))
-            await import.Old.ChangeServiceAsync(step.Old.Id, step.Record.Store, ct);
+        foreach (var step in plan.Services)
+            await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
+        // A cutover may have created a service since the plan was made. From now on, it cannot.
+        var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
+        if (plan.Unplanned(services) is { } added)
+            throw new CliException(
+                ExitCode.Conflict, $"another command has just created service {added.Spec.Name} in swarmnet");
         foreach (var service in plan.Removed)
         {
             import.Log($"Removing service {service.Spec.Name} from swarmnet");
@@ -28,14 +33,15 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
                 + (step.Nodes.Count > 0 ? $" on {ImportScene.Join(step.Nodes.Select(old.NodeName))}" : ""));
             await (step.IsBySlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
         }
-        await import.Old.PauseOnlyAsync([], ct);
+        if (plan.Services.Exists(step => step.IsBySlot))
+            await import.Old.PauseOnlyAsync([], ct);
         await RestoreAsync(ct);
     });
 
-    private Task StartAsync(ServiceReturn step, int? replicas, CancellationToken ct) => import.Old.ChangeServiceAsync(
-        step.Old.Id,
+    private Task StartAsync(ServiceReturn step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
+        step.Old,
         spec => (step.Record with { Phase = CutoverPhase.Returning })
-            .Constrain(spec, step.Constraints(old.Nodes), replicas),
+            .Constrain(spec, step.Constraints(old.Nodes), replicas, step.PerNode),
         ct);
 
     /// <summary>
@@ -44,7 +50,7 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
     /// </summary>
     private async Task StartSlotsAsync(ServiceReturn step, CancellationToken ct)
     {
-        var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning;
+        var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.Misplaced(old) is null;
         var current = isResumed ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
         if (current == 0)
         {
@@ -57,6 +63,7 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
         {
             if (slot == current && IsPlaced(old, slot))
                 continue;
+            await import.Old.RequireClaimsAsync([step.Old], ct);
             try
             {
                 var node = step.Record.Places[slot - 1];
@@ -86,11 +93,18 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
         var left = plan.Services.ToList();
         return import.WaitAsync("Swarm's tasks to run", async token =>
         {
+            await import.Old.RequireClaimsAsync(left.Select(step => step.Old), token);
             var now = await import.Old.ReadTasksAsync(token);
+            foreach (var step in left)
+                if (step.Misplaced(now) is { } reason)
+                {
+                    await StartAsync(step, replicas: 0, token);
+                    throw new CliException(ExitCode.Failed, $"Swarm service {step.Old.Name} was stopped again", reason);
+                }
             foreach (var step in left.FindAll(step => step.Missing(now) is null))
             {
                 import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
-                await import.Old.ChangeServiceAsync(step.Old.Id, step.Record.Restore, token);
+                await import.Old.ChangeClaimedAsync(step.Old, step.Record.Restore, token);
                 left.Remove(step);
             }
             return left.Select(step => step.Missing(now)!);

@@ -96,8 +96,7 @@ internal sealed class CutoverPlan
     {
         var subject = $"service {service.Name}";
         if (!service.IsHandedOver && _scene.New.Service(service.Name) is not null)
-            Findings.Add(ImportFinding.Blocker(subject, "swarmnet has a service of that name too, and both may be "
-                + "running: remove the one that you do not want"));
+            Findings.Add(ImportFinding.InBothSystems(service));
         if (service is { Record: null, Current.UpdateStatus.State: { } state }
             && !state.EndsWith("completed", StringComparison.Ordinal))
             Findings.Add(ImportFinding.Warning(ImportRisks.Update, subject,

@@ -35,6 +35,12 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// </summary>
     public const string Hold = "node.id==swarmnet-import";
 
+    /// <summary>
+    /// Identifies the command that may change the service: the version of the service that its plan was made for. Of
+    /// the commands that read one version, only the first can store it.
+    /// </summary>
+    public ulong? Owner { get; init; }
+
     /// <summary>The number of tasks that ran before the cutover.</summary>
     public int Running { get; init; }
 
@@ -69,6 +75,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
                 && (string?)json["Cluster"] is { } cluster)
                 return new(phase, cluster, saved)
                 {
+                    Owner = (ulong?)json["Owner"],
                     Running = (int?)json["Running"] ?? 0,
                     Places = Texts(json["Places"]),
                     Removed = Texts(json["Removed"]),
@@ -106,12 +113,16 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
 
     /// <summary>The original spec with this record and more constraints, which apply to all tasks at once.</summary>
     /// <param name="replicas">null for the original number</param>
-    public JsonObject Constrain(JsonObject spec, IEnumerable<string> constraints, int? replicas = null)
+    /// <param name="perNode">the most replicas on one node; null for the original limit</param>
+    public JsonObject Constrain(
+        JsonObject spec, IEnumerable<string> constraints, int? replicas = null, int? perNode = null)
     {
         var changed = Store(Restore(spec));
         var placement = changed["TaskTemplate"]!["Placement"]!;
         placement["Constraints"] = List(
             (placement["Constraints"]?.AsArray() ?? []).Select(one => (string)one!).Concat(constraints));
+        if (perNode is not null)
+            placement["MaxReplicas"] = perNode;
         changed["UpdateConfig"] = new JsonObject
         {
             ["Parallelism"] = 0, ["FailureAction"] = "continue", ["Order"] = "stop-first",
@@ -129,7 +140,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
         changed["Labels"]![Label] = new JsonObject
         {
             ["Phase"] = Phase.ToString(), ["Cluster"] = Cluster, ["Saved"] = Saved.DeepClone(), ["Running"] = Running,
-            ["Places"] = List(Places), ["Removed"] = List(Removed),
+            ["Places"] = List(Places), ["Removed"] = List(Removed), ["Owner"] = Owner,
         }.ToJsonString();
         return changed;
     }

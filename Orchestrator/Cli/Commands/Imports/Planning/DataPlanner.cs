@@ -92,6 +92,11 @@ internal sealed class DataPlanner
         }
         else if (nodes.Count == 0 && placed.Count > 0)
             nodes = Search(name);
+        else if (nodes is [var used] && placed.Find(use => PlaceOf(use).Length == 0) is { } idle
+            && New.HostsWith(name).Where(host => host != _scene.HostOf(used)).ToList() is [_, ..] others)
+            Block(subject, $"{idle.Service.Name}.{idle.Slot} has no running task, and its data may be the copy on "
+                + $"{ImportScene.Join(others)}: start it first, or let it share the copy in use with --volume "
+                + $"{name}={Old.NodeName(used)}");
         foreach (var node in nodes.Where(_scene.IsReached))
             if (!New.HostsWith(name).Contains(_scene.HostOf(node)))
                 Block(subject, $"it does not exist on node {Old.NodeName(node)}");
@@ -102,7 +107,9 @@ internal sealed class DataPlanner
                 + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
         if (nodes.Count > 1 || uses.Count > placed.Count)
             KeepCopies(name, nodes);
-        var writers = New.Engines.Containers.Where(container => container.ServiceId.Length == 0
+        // Swarm's other services are linked, unless they are jobs or have been removed.
+        var writers = New.Engines.Containers.Where(container => !container.IsOfSwarmnet
+            && !Old.Services.Any(service => service.Id == container.ServiceId && !Old.IsJob(service))
             && container.Volumes.Any(mount => mount.Source == name && !mount.ReadOnly));
         foreach (var writer in writers)
             Findings.Add(ImportFinding.Warning(ImportRisks.SharedData, subject,

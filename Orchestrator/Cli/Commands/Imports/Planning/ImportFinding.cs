@@ -14,6 +14,11 @@ internal sealed record ImportFinding(string Subject, string Text)
 
     public static ImportFinding Warning(string risk, string subject, string text) => new(subject, text) { Risk = risk };
 
+    /// <summary>As after a <c>docker stack deploy</c>, which removes the record of a cutover.</summary>
+    public static ImportFinding InBothSystems(OldService service) => Blocker(
+        $"service {service.Name}",
+        "swarmnet has a service of that name too, and both may be running: remove the one that you do not want");
+
     public override string ToString() =>
         $"{(Blocks ? "blocked" : Risk is null ? "note" : $"needs --accept {Risk}")}: {Subject}: {Text}";
 }

@@ -16,6 +16,9 @@ internal sealed record OldSwarm
     /// <summary>The default of all services.</summary>
     public DriverDto? LogDriver { get; init; }
 
+    /// <summary>The tasks that Swarm keeps for each slot, including the current one; negative for all.</summary>
+    public long? TaskHistoryLimit { get; init; }
+
     public IReadOnlyList<NodeDto> Nodes { get; init; } = [];
 
     public IReadOnlyList<OldService> Services { get; init; } = [];

@@ -9,6 +9,9 @@ internal sealed record ServiceReturn(OldService Old, CutoverRecord Record, bool 
 {
     public IReadOnlyList<string> Nodes => [.. Record.Places.Where(node => node.Length > 0).Distinct()];
 
+    /// <summary>Keeps Swarm from starting two replicas on one node's copy while another node cannot take one.</summary>
+    public int? PerNode => !IsBySlot && Nodes.Count > 1 && Nodes.Count == Record.Places.Length ? 1 : null;
+
     /// <summary>Swarm would start a task on any node, with an empty volume. It has no operator for a set.</summary>
     public IEnumerable<string> Constraints(IEnumerable<NodeDto> nodes) => Nodes switch
     {
@@ -16,6 +19,16 @@ internal sealed record ServiceReturn(OldService Old, CutoverRecord Record, bool 
         [var only] => [$"node.id=={only}"],
         var many => nodes.Select(node => node.Id).Except(many).Select(id => $"node.id!={id}"),
     };
+
+    /// <summary>Swarm may put a slot on any of the nodes once they are active, as when its task fails.</summary>
+    /// <returns>null unless a slot with its own data is on another node</returns>
+    public string? Misplaced(OldSwarm old) => (
+        from task in old.TasksOf(Old)
+        where IsBySlot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" }
+        let place = Record.Places.ElementAtOrDefault(task.Slot - 1)
+        where place is { Length: > 0 } && place != task.NodeId
+        select $"Swarm put slot {task.Slot} on {old.NodeName(task.NodeId!)}, but its data is on {old.NodeName(place)}")
+        .FirstOrDefault();
 
     /// <summary>The new tasks are placed and running, so that removing the constraints moves nothing.</summary>
     /// <returns>null if they are</returns>
@@ -59,6 +72,10 @@ internal sealed class ReturnPlan
         foreach (var added in Removed.Where(one => marked.TrueForAll(old => scene.New.Service(old.Name) != one)))
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
                 "it was added in swarmnet, and is removed with its stack"));
+        Findings.AddRange(
+            from service in scene.ServicesOf(units).Except(marked)
+            where !scene.Old.IsJob(service) && scene.New.Service(service.Name) is { } twin && !Removed.Contains(twin)
+            select ImportFinding.InBothSystems(service));
         Findings.AddRange(NewLeftovers(scene.New).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(string.Join(", ", Units), leftover.Text)));
         foreach (var link in UnitLinks.Of(scene))
@@ -84,6 +101,11 @@ internal sealed class ReturnPlan
 
     public static bool IsAvailable(NodeDto node) => node.Status.State == "ready"
         && (node.Spec.Availability == "active" || node.Spec.Labels?.ContainsKey(ObjectPlan.PausedLabel) == true);
+
+    /// <summary>One of swarmnet's present services that would run next to Swarm's, since the plan does not know it.
+    /// </summary>
+    public ServiceDto? Unplanned(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
+        Services.Exists(step => step.Old.Name == service.Spec.Name) && Removed.All(one => one.Id != service.Id));
 
     /// <summary>What may be left of swarmnet's tasks, given newer nodes, tasks and containers.</summary>
     public IEnumerable<Leftover> NewLeftovers(NewCluster cluster)
@@ -187,12 +209,16 @@ internal sealed class ReturnPlan
         var own = service.IsGlobal ? active
             : active.FindAll(copy => copy.Slots.Contains($"{service.Name}.{slot}")) is [_, ..] ofSlot ? ofSlot
             : active.FindAll(copy => !copy.PerNode);
+        // A scheduled job, or a service without replicas, has no task now.
+        var idle = _scene.New.Services
+            .Where(one => one.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
+            .Select(one => one.Spec.Name!).ToList();
         foreach (var copy in own)
             if (copy.EngineName != volume)
                 Block(subject, $"its current data on {copy.Node} is in the Docker volume {copy.EngineName}, but Swarm "
                     + $"would mount {volume}: move it to a node that has no old copy");
-            else if (copy.UsedBy.FirstOrDefault(task => Removed.All(one => one.Spec.Name != task.Split('.')[0]))
-                is { } other)
+            else if (copy.UsedBy.Concat(idle)
+                .FirstOrDefault(user => Removed.All(one => one.Spec.Name != user.Split('.')[0])) is { } other)
                 Block(subject, $"{other} uses it in swarmnet too: remove that service, or roll it back as well");
         return own.Select(copy => copy.Node);
     }

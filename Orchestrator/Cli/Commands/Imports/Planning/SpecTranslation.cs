@@ -143,8 +143,16 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
                 && mounts.TrueForAll(own => own.Source != name));
         var temporary = TaskStorage.Of(service, scene.New).Where(storage => storage.Kind == StorageKind.Temporary);
         foreach (var target in temporary.Select(one => one.Mount).Concat(ofImage).Select(one => one.Target).Distinct())
-            Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
-                + "empty; its data stays with the stopped container");
+            if (scene.Old.TaskHistoryLimit is 0 or 1 && service.Record is null)
+                findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
+                    + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
+            else
+                Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
+                    + "empty; its data stays with the stopped container");
+        var unseen = scene.Old.RunningOf(service).Select(task => task.NodeId!).Where(node => !scene.IsReached(node));
+        if (ImportScene.Join(unseen.Select(scene.Old.NodeName)) is { Length: > 0 } nodes)
+            Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
+                + "VOLUME, the new tasks start with it empty");
         var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
             .ToLookup(source => source.EndsWith("/docker.sock", StringComparison.Ordinal));
         if (binds[true].Any())

@@ -65,6 +65,10 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
     {
         var kind = cluster.EngineVolumes.Where(volume => volume.Name == name).Select(volume => volume.Driver)
             .DefaultIfEmpty(mount.VolumeOptions?.DriverConfig).Min(KindOf);
+        // A node that lacks the volume creates it from the mount, which may describe an empty local one.
+        if (kind == StorageKind.Remote && KindOf(mount.VolumeOptions?.DriverConfig) != StorageKind.Remote
+            && cluster.Nodes.Any(node => !cluster.HostsWith(name).Contains(node.Description.Hostname)))
+            return StorageKind.HostPath;
         return kind != StorageKind.Local ? kind
             : name.Length == 0 ? StorageKind.Temporary
             : Uses(name, ".Node.Hostname") ? StorageKind.HostPath
