@@ -158,7 +158,8 @@ function fieldOf(one, field) {
                   ...props,
                   type: field.type ?? 'text',
                   min: field.type === 'number' ? 0 : null,
-                  autocomplete: 'off',
+                  // Browsers fill a saved password into a password field despite 'off'.
+                  autocomplete: field.type === 'password' ? 'new-password' : 'off',
                   spellcheck: 'false',
               }),
         field.hint && h('small', null, field.hint),
