@@ -8,7 +8,7 @@ using Orchestrator.Tests.Cli;
 
 namespace Orchestrator.Tests.Api;
 
-/// <summary>Plugins through the CLI and a real API. The nodes' reports are scripted, and no process runs.</summary>
+/// <summary>Plugins through the CLI and a real API. The reports of other nodes are scripted.</summary>
 public sealed class PluginCommandTests
 {
     private const string Program = "#!/bin/sh\n";
@@ -136,6 +136,41 @@ public sealed class PluginCommandTests
     }
 
     [Test]
+    public async Task A_running_plugin_is_not_restarted_into_unusable_files_and_its_policy_can_always_be_changed()
+    {
+        var folder = _folder.Install("demo");
+        await SucceedAsync("plugin enable -d demo token=a");
+        await using var plugins = _host.Context.Plugins!;
+        plugins.Assign([Demo!]);
+        await Eventually.True("the start", () => plugins.Supervised[0].Phase == PluginPhase.Running);
+        var helper = Path.Combine(folder, "helper");
+        await File.WriteAllTextAsync(helper, "");
+        File.SetUnixFileMode(helper, PluginFolder.Private | UnixFileMode.GroupWrite);
+
+        var version = Demo!.Meta.Version;
+        foreach (var line in (string[])["enable -d demo", "set -d demo mode=b", "set -d demo --call-timeout 2s --on-failure allow"])
+            Assert.That((await RunAsync($"plugin {line}")).Error, Does.Contain("helper is writable by its group"), line);
+        Assert.That(Demo!.Meta.Version, Is.EqualTo(version));
+        Assert.That((await DiagnoseAsync()).Single(), Does.Contain("could not be started again"));
+
+        // The host is not given the new record, so a wait for the start would fail.
+        await SucceedAsync("plugin set demo --on-failure allow");
+        await SucceedAsync("plugin enable -d --force demo");
+    }
+
+    [Test]
+    public async Task Doctor_reports_a_disabled_provider_whose_secret_is_in_use()
+    {
+        _folder.Install("store", PluginFolder.Manifest("store", "secrets"), Program);
+        await SucceedAsync("plugin enable -d store");
+        await SucceedAsync("secret create --driver store db");
+        await SucceedAsync("plugin disable store");
+        Assert.That(await DiagnoseAsync(), Is.Empty);
+        await SucceedAsync("service create -d --no-resolve-image --name web --secret db app");
+        Assert.That((await DiagnoseAsync()).Single(), Does.StartWith("plugin store is not enabled as a secret provider"));
+    }
+
+    [Test]
     public async Task Only_administrators_see_or_change_plugins()
     {
         var (operatorUser, admin) = (await _host.CreateUserAsync("op", "operator"), await _host.CreateUserAsync("boss", "admin"));
@@ -151,6 +186,9 @@ public sealed class PluginCommandTests
         Assert.That(TestUsers.Expect(503, await older.PostAsync("/swarmnet/v1/plugins/demo/enable", "{}")).Message,
             Does.StartWith("plugins are not available yet"));
     }
+
+    private async Task<IEnumerable<string>> DiagnoseAsync() =>
+        (await PluginDiagnosis.RunAsync(_host.Context, _host.Context.Manager, CancellationToken.None)).Select(finding => finding.What);
 
     private Task<CliOutcome> RunAsync(string line) =>
         CliRun.RunAsync(["-H", _host.Address.Replace("http:", "tcp:", StringComparison.Ordinal), .. line.Split(' ')]);

@@ -10,7 +10,7 @@ internal sealed class PluginDaemonTests
     private const string Route = "/swarmnet/v1/plugins";
     private const string Token = "s3cret-t0ken";
 
-    [Test]
+    [Test, Category("Long")]
     public async Task Plugins_run_where_they_are_needed_and_do_not_outlive_their_daemon()
     {
         using var managers = new PluginFolder();

@@ -44,6 +44,11 @@ public sealed record PluginReport
 
     /// <summary>The version of the <see cref="PluginRecord"/> that the node follows; 0 for none.</summary>
     [Key(6)] public ulong RecordVersion { get; init; }
+
+    /// <summary>
+    /// Why the files of a supervised plugin cannot be used now. <see cref="Manifest"/> may then be that of its process.
+    /// </summary>
+    [Key(7)] public string FileError { get; init; } = "";
 }
 
 public enum PluginPhase

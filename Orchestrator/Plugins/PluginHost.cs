@@ -71,7 +71,14 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
         [
             .. from found in names.Select(_directory.Inspect)
                let running = supervised.FirstOrDefault(report => report.Name == found.Name)
-               select running is null ? found : running with { Manifest = found.Manifest ?? running.Manifest },
+               select running is null ? found : running with
+               {
+                   Manifest = found.Manifest ?? running.Manifest,
+                   FileError = found.Error,
+                   Error = running.Phase == PluginPhase.Running && found.Error.Length > 0
+                       ? PluginRunner.CannotRestart(found.Error)
+                       : running.Error,
+               },
         ];
     }
 

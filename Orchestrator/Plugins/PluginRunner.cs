@@ -41,6 +41,8 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         var status => status.Report,
     };
 
+    public static string CannotRestart(string reason) => $"it could not be started again: {reason}";
+
     /// <param name="timeout">cancelled when the call has taken too long</param>
     /// <returns>null if the runner was stopped before the call was sent</returns>
     /// <exception cref="IOException">the plugin is not running, or the call failed</exception>
@@ -197,7 +199,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             Publish(
                 PluginPhase.Running,
                 problem is not null ? $"the last health probe failed: {problem}"
-                : replacement is not null ? $"it could not be started again: {replacement.Error}"
+                : replacement is not null ? CannotRestart(replacement.Error)
                 : lastFailure,
                 session: session);
         }

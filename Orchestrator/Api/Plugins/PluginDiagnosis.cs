@@ -17,7 +17,10 @@ internal static class PluginDiagnosis
         var own = (context.Plugins?.Local ?? []).AddRange(manager is null ? context.Plugins?.Supervised ?? [] : []);
         var findings = own.Select(report => Problem(report, "this node", "it cannot do its work on this node")
             ?? new Finding(Severity.Ok, Check, $"plugin {report.Name} is running on this node"));
-        if (manager?.State is not { } state || state.PluginsOn(NodeRole.Manager) is not { IsEmpty: false } plugins)
+        if (manager?.State is not { } state)
+            return findings;
+        findings = findings.Concat(OfLackingProviders(state));
+        if (state.PluginsOn(NodeRole.Manager) is not { IsEmpty: false } plugins)
             return findings;
         var nodes = state.Nodes.Values.Where(
             node => (node.IsReady || node.Id == context.Node.Status.NodeId)
@@ -42,6 +45,18 @@ internal static class PluginDiagnosis
             ? [new(Severity.Ok, Check, $"plugin {plugin.Name} is running on every ready node that needs it")]
             : findings;
     }
+
+    /// <summary>Running tasks keep their values, so nothing else shows this before a task is replaced.</summary>
+    private static IEnumerable<Finding> OfLackingProviders(StateSnapshot state) =>
+        from service in state.Services.Values
+        from secret in DriverSecrets.Of(state, service.Spec.Template)
+        where DriverSecrets.ProviderOf(state, secret.Driver!) is null
+        group secret by secret.Driver!.Name into secrets
+        select new Finding(Severity.Error, Check,
+            $"plugin {secrets.Key} is not enabled as a secret provider, but services use its secrets, such as "
+            + secrets.First().Name,
+            "new tasks of those services wait, including restarts",
+            $"run swarmnet plugin enable {secrets.Key}, or store the values with swarmnet secret update NAME FILE");
 
     private static IEnumerable<Finding> OfManifests(PluginRecord plugin, PluginManifest[] manifests)
     {

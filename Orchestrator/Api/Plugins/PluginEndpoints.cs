@@ -61,8 +61,12 @@ internal sealed class PluginEndpoints(ApiContext context)
         ClusterLevel.Require(manager, Formats.Plugins, "plugins");
         var local = FindLocal(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
-        var nodes = manager.State.Nodes.Values.Where(node => enables && planned.RunsOn(node.Spec.Role));
+        var nodes = manager.State.Nodes.Values.Where(
+            node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
         var survey = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
+        // New settings may repair a plugin, so only the processes that their restart would lose are a reason to refuse.
+        if (!enables)
+            survey = survey.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
         var warnings = PluginWrites.CheckNodes(planned, survey, request.Force);
         warnings = [.. warnings, .. EventSinkWarning.Of(planned, manager.State)];
         manager.Audit?.Name = Describe(name, request);

@@ -48,8 +48,12 @@ internal static class PluginWrites
         return next;
     }
 
+    /// <summary>Such a request is the way around a broken admission plugin, so no node's state prevents it.</summary>
+    public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
+        { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
+
     /// <summary>The extension points that enabling would use.</summary>
-    public static ExtensionPoints PointsOf(PluginReport local) =>
+    private static ExtensionPoints PointsOf(PluginReport local) =>
         (ManifestOf(local).Points & ~ExtensionPoints.Discovery) is var points and not ExtensionPoints.None
             ? points
             : throw ApiException.Bad($"plugin {local.Name} is a discovery plugin: name it in the daemon's discovery "
@@ -63,7 +67,9 @@ internal static class PluginWrites
             from node in survey
             where next.RunsOn(node.Node.Spec.Role)
             let report = node.Of(next.Name)
-            let problem = report.Manifest is { } manifest ? PluginSettings.Conflict(manifest, next) : report.Error
+            let problem = report.FileError.Length > 0 ? report.FileError
+                : report.Manifest is { } manifest ? PluginSettings.Conflict(manifest, next)
+                : report.Error
             where problem is not null
             select (Text: $"{node.Node.Description.Hostname}: {problem}", report.Phase))
             .ToLookup(found => found.Phase == PluginPhase.Unknown, found => found.Text);

@@ -54,12 +54,14 @@ internal static class PluginUpdateCommands
             Force = enables && run.IsOn("--force"),
             Settings = await ReadSettingsAsync(run, ct),
         };
-        if (!enables && update is { Settings.Count: 0, Unset.Count: 0, Timeout: null, OnFailure: null })
+        // The failure policy is changed while the plugin is broken, and takes effect without its process.
+        var waits = enables || update is not { Settings.Count: 0, Unset.Count: 0, Timeout: null };
+        if (!waits && update.OnFailure is null)
             throw CliException.Usage("nothing to change", null, "Give KEY=VALUE or a flag: swarmnet plugin set --help");
         await run.Api.RequirePluginsAsync(ct);
         foreach (var warning in (await run.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
             run.Error.WriteLine($"Warning: {warning}");
-        if (!run.IsOn("--detach") && await AwaitStartAsync(run, name, ct) > 0)
+        if (waits && !run.IsOn("--detach") && await AwaitStartAsync(run, name, ct) > 0)
             run.Error.WriteLine(
                 $"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
         run.Out.WriteLine(name);
