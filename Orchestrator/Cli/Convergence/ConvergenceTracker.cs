@@ -44,6 +44,9 @@ internal sealed class ConvergenceTracker(bool isRollback)
             "updating" or "rollback_started" => new Verdict(VerdictKind.Waiting),
             "rollback_completed" when progress.IsSettled && !isRollback =>
                 new Verdict(VerdictKind.RolledBack, service.UpdateMessage),
+            // Without tasks, either no node is eligible or the leader has yet to create them.
+            _ when service.IsGlobal && progress.Total == 0 && now - _settledSince < StableTime =>
+                new Verdict(VerdictKind.Waiting),
             _ => Verify(progress, now),
         };
     }

@@ -87,7 +87,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task WatchAsync(CancellationToken ct)
     {
         var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();
-        // A global service looks converged until its first task exists.
+        // A global service that gets no task counts as converged, but these ran in Swarm.
         if (running.FindAll(service => service.IsGlobal) is [_, ..] global)
             await import.WaitAsync("the tasks of global services", async token =>
             {
