@@ -60,6 +60,35 @@ internal sealed class MachineCommandTests
         Assert.That((outcome.ExitCode, _lab.SshArguments.Count), Is.EqualTo((ExitCode.Unreachable, 0)), outcome.Error);
     }
 
+    [TestCase("worker")]
+    [TestCase("manager")]
+    public async Task No_second_cluster_is_created_beside_a_named_worker_or_locked_manager(string role)
+    {
+        _lab.Install(role, "h2");
+        _lab.Hosts["h2"].IsLocked = role == "manager";
+        var outcome = await _lab.RunAsync("machine add BINARY h1 h2");
+        Assert.That((outcome.ExitCode, _lab.Changes.Count), Is.EqualTo((ExitCode.Conflict, 0)), outcome.Error);
+    }
+
+    [Test]
+    public async Task A_new_cluster_can_be_repeated_but_does_not_adopt_an_existing_one()
+    {
+        Assert.That((await _lab.RunAsync("machine add BINARY --new-cluster prod h1 h2")).ExitCode, Is.Zero);
+        _lab.Changes.Clear();
+        var outcome = await _lab.RunAsync("machine add BINARY --new-cluster staging h1 h3");
+        Assert.That((outcome.ExitCode, _lab.Changes.Count), Is.EqualTo((ExitCode.Conflict, 0)), outcome.Error);
+        Assert.That((await _lab.RunAsync("machine add BINARY --new-cluster prod h1 h2")).ExitCode, Is.Zero);
+    }
+
+    [Test]
+    public async Task A_running_daemon_restarts_before_it_joins_so_that_its_settings_apply()
+    {
+        _lab.Hosts["h1"].Digest = SimulatedMachines.Digest;
+        _lab.Hosts["h1"].MoreFacts = "has=dockerd\nhas=nft\nhas=ip\nhas=conntrack\nhas=wg\nhas=update-ca-certificates";
+        await _lab.RunAsync("machine add BINARY h1");
+        Assert.That(Changes("packages", "restart", "/swarm"), Is.EqualTo(["h1 restart_service", "h1 /swarm/init"]));
+    }
+
     [Test]
     public async Task A_context_of_another_cluster_is_not_replaced()
     {

@@ -2,6 +2,7 @@ using System.Text;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli;
 using Orchestrator.Cli.Commands.Machines;
+using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Tests.Rules;
 
 namespace Orchestrator.Tests.Cli.Commands.Machines;
@@ -40,8 +41,38 @@ internal sealed class MachinePlannerTests
     [TestCase("198.51.100.0/24", "address=198.51.100.7 eth1", "198.51.100.7")]
     [TestCase("eth1", "address=2001:db8::1 eth1\naddress=198.51.100.7 eth1", "198.51.100.7")]
     [TestCase("2001:db8::1", "address=2001:db8::1", "2001:db8::1")]
-    public void The_address_is_chosen(string? advertise, string facts, string expected) =>
+    [TestCase(null, "has=advertise-addr\naddress=198.51.100.7 eth1", null)]
+    [TestCase("eth0", "has=advertise-addr", null)]
+    [TestCase(null, "has=listen-addr\nhas=cluster-port", "192.0.2.1")]
+    public void The_address_is_chosen(string? advertise, string facts, string? expected) =>
         Assert.That(Add(facts, advertise).Advertise?.ToString(), Is.EqualTo(expected));
+
+    [Test]
+    public void Two_hosts_cannot_advertise_the_same_address()
+    {
+        var node = Node("h2", "worker");
+        node.Status.Addr = "198.51.100.2";
+        var planner = new AddPlanner([node], Binaries, asManagers: false, "nat");
+        planner.Plan("first", Facts("address=198.51.100.1 nat"), null, false);
+        Assert.That(Refusal(() => planner.Plan("h3", Facts("hostname=h3\naddress=198.51.100.1 nat"), null, false)), Does.Contain("first has the same address"));
+        Assert.That(Refusal(() => planner.Plan("h3", Facts("hostname=h3\naddress=198.51.100.2 nat"), null, false)), Does.Contain("h2 has the same address"));
+    }
+
+    [Test]
+    public void Removal_refuses_a_host_that_is_not_the_named_node_or_is_too_old_to_leave()
+    {
+        NodeDto[] nodes = [Node("h2", "worker", ready: false), Node("h3", "worker")];
+        RemovalPlanner.RequireNamed(nodes[1], [nodes[1]]);
+        Assert.That(Refusal(() => RemovalPlanner.RequireNamed(nodes[1], [nodes[0]])), Does.Contain("the node h3 and not the node h2"));
+        Assert.That(Refusal(() => RemovalPlanner.RequireNamed(null, [nodes[1]])), Does.Contain("is not the node h3"));
+        Assert.That(Refusal(() => RemovalPlanner.NodeOf(Facts(""), Member("idh3", "0.2.0"), nodes, _ => true)), Does.Contain("machine upgrade"));
+    }
+
+    [TestCase(true, "shutdown", true)]
+    [TestCase(false, "running", true)]
+    [TestCase(false, "shutdown", false)]
+    public void A_drain_does_not_wait_for_reports_from_a_node_that_is_down(bool ready, string desired, bool waits) => Assert.That(
+        DrainWatcher.Remains(new() { DesiredState = desired, Status = new() { State = "running" } }, Node("h2", "worker", ready)), Is.EqualTo(waits));
 
     [Test]
     public void Only_missing_packages_are_installed_and_only_with_apt()
@@ -156,7 +187,8 @@ internal sealed class MachinePlannerTests
 
     private static NodeDto Node(string name, string role, bool ready = true) => new SimulatedMachine(name) { Role = role, IsReady = ready }.Node;
 
-    private static InfoDto Member(string id) => new() { Swarm = new() { LocalNodeState = "active", NodeId = id } };
+    private static InfoDto Member(string id, string version = "0.3.0") =>
+        new() { ServerVersion = version, Swarm = new() { LocalNodeState = "active", NodeId = id } };
 
     private static string Refusal(Action plan)
     {

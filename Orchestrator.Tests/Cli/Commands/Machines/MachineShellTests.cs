@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Orchestrator.Cli;
 using Orchestrator.Cli.Commands.Machines;
@@ -98,6 +99,28 @@ internal sealed class MachineShellTests
         using var response = await client.SendAsync(request, default);
         Assert.That(((int)response.StatusCode, (await response.Content.ReadAsStringAsync()).Trim()), Is.EqualTo((201, "SWMTKN-1")));
         Assert.That(await File.ReadAllTextAsync($"{_home.Root}/arguments"), Does.Contain("system dial-stdio").And.Not.Contain("SWMTKN"));
+    }
+
+    [Test]
+    public async Task A_socket_file_counts_only_while_a_program_listens_on_it()
+    {
+        var path = $"{_home.Root}/engine.sock";
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        socket.Bind(new UnixDomainSocketEndPoint(path));
+        File.CreateSymbolicLink($"{_home.Root}/link", path);
+        using var shell = await WithScriptAsync();
+        Assert.That(await shell.DefineAsync("listens \"$HOME/link\"", default), Is.False);
+        socket.Listen();
+        Assert.That(await shell.DefineAsync("listens \"$HOME/link\"", default), Is.True);
+    }
+
+    [Test]
+    public async Task Address_settings_are_found_in_a_UTF16_file_and_in_the_unit()
+    {
+        await File.WriteAllTextAsync($"{_home.Root}/settings", """{"advertise-addr": "eth1"}""", System.Text.Encoding.Unicode);
+        using var shell = await WithScriptAsync();
+        await shell.DefineAsync("configuration=$HOME/settings; property() { [ $1 != Environment ] || echo SWARMNET_LISTEN_ADDR=:1; }", default);
+        Assert.That(await shell.RunAsync("read", ["settings"], default), Is.EqualTo("has=advertise-addr\nhas=listen-addr\n\n"));
     }
 
     private async Task<MachineShell> WithScriptAsync()

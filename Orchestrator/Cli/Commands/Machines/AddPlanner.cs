@@ -24,7 +24,7 @@ internal sealed record AddPlan(MembershipStep Membership)
 
     public bool StartsDocker { get; init; }
 
-    /// <summary>Null lets the daemon use the address of its route to the managers.</summary>
+    /// <summary>Null lets the daemon use its setting, or the address of its route to the managers.</summary>
     public IPAddress? Advertise { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];
@@ -35,11 +35,11 @@ internal sealed record AddPlan(MembershipStep Membership)
         Packages.Count > 0 ? $"install the packages {string.Join(", ", Packages)}" : null,
         StartsDocker ? "enable and start Docker" : null,
         Installation?.Unit is not null ? $"write {facts.UnitPath}" : null,
-        Installation is { Restarts: true } ? "enable and start the swarmnet service" : null,
+        Installation is not null ? "enable and start the swarmnet service" : null,
         Membership switch
         {
             MembershipStep.None => null,
-            MembershipStep.Init => $"create a cluster at {Advertise}",
+            MembershipStep.Init => $"create a cluster at {Advertise?.ToString() ?? "the configured address"}",
             MembershipStep.JoinAsWorker => "join as a worker",
             MembershipStep.JoinAsManager => "join as a manager",
             MembershipStep.Promote => "promote the node to a manager",
@@ -60,6 +60,7 @@ internal sealed class AddPlanner(
     private static readonly Version NetworkKernel = new(5, 16);
 
     private readonly Dictionary<string, string> _plannedNames = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<IPAddress, string> _plannedAddresses = [];
 
     /// <param name="name">the host as the user named it</param>
     /// <param name="info">null if no daemon responds</param>
@@ -83,10 +84,16 @@ internal sealed class AddPlanner(
             warnings.Add(warning);
         var packages = PackagesOf(facts, problems, warnings);
         CheckSystem(facts, problems, warnings);
-        if (step != MembershipStep.JoinAsWorker && facts.Has("cluster-port"))
-            problems.Add("TCP port 2377 is in use, perhaps by Docker's swarm mode. Free it, or set up this manager by "
-                + "hand with --listen-addr.");
-        var address = founds || advertise is not null ? AddressOf(facts, problems) : null;
+        if (step != MembershipStep.JoinAsWorker && facts.Has("cluster-port") && !facts.Has("listen-addr"))
+            problems.Add("TCP port 2377 is in use, perhaps by Docker's swarm mode. Free it, or set \"listen-addr\" in "
+                + "/etc/swarmnet/swarmnet.json.");
+        // On a manager, the setting would replace another address at the next start.
+        var isConfigured = step != MembershipStep.JoinAsWorker && facts.Has("advertise-addr");
+        if (isConfigured && advertise is not null)
+            warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");
+        var address = !isConfigured && (founds || advertise is not null) ? AddressOf(facts, problems) : null;
+        if (address is not null && HolderOf(address) is { } holder)
+            problems.Add($"{holder} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
         var hostname = info?.Name is { Length: > 0 } configured ? configured : facts.Hostname;
         if (_plannedNames.TryGetValue(hostname, out var other))
             problems.Add($"{other} has the same host name, {hostname}. Rename one: hostnamectl set-hostname NAME");
@@ -96,16 +103,21 @@ internal sealed class AddPlanner(
                 + $"NAME\", or remove that node if this host replaces it: swarmnet node rm {namesake.Id}");
         Installation.Require(problems);
         _plannedNames[hostname] = name;
+        if (address is not null)
+            _plannedAddresses[address] = name;
         return new AddPlan(step)
         {
-            // The daemon looks for WireGuard only when it starts.
-            Installation = installation! with { Restarts = installation.Restarts || packages.Count > 0 },
+            Installation = installation,
             Packages = packages,
             StartsDocker = !facts.Has("docker-service") && (facts.Has("dockerd") || !facts.Has("docker-socket")),
             Advertise = address,
             Warnings = warnings,
         };
     }
+
+    private string? HolderOf(IPAddress address) => _plannedAddresses.GetValueOrDefault(address)
+        ?? nodes.Where(node => node.Status.State == "ready" && node.Status.Addr == address.ToString())
+            .Select(NameSearch.NameOf).FirstOrDefault();
 
     private AddPlan OfMember(MachineFacts facts, SwarmInfoDto own)
     {

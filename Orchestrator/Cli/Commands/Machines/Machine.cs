@@ -32,6 +32,9 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
     /// <summary>As the daemon responded before any change; null if it did not.</summary>
     public InfoDto? Info { get; private set; }
 
+    /// <summary>The host belongs to a cluster, even if its daemon is locked or stopped.</summary>
+    public bool IsMember => Info is null ? Facts.Has("membership") : Info.Swarm.LocalNodeState != "inactive";
+
     public MachineShell Shell => _shell ?? throw new InvalidOperationException("not connected");
 
     public ApiClient Api => _api ?? throw new InvalidOperationException("not connected");

@@ -65,6 +65,12 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
             .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
         // Never a later host: if the first is only unreachable, that would create a second cluster.
         var founder = selected is null && manager is null ? group.All[0] : null;
+        if (founder is not null && !run.Has(NewCluster)
+            && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
+            throw new CliException(
+                ExitCode.Conflict, $"{member.Name} belongs to a cluster, but none of its managers can be used", null,
+                "Select that cluster's context, or name one of its running, unlocked managers. To create a second "
+                + $"cluster, add {NewCluster} NAME.");
         var nodes = founder is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
         var planner = new AddPlanner(nodes, binaries, run.IsOn("--manager"), run.Text(Advertise));
         foreach (var machine in group.All)
@@ -78,6 +84,11 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         var context = manager is null || run.IsOn(NoContext)
             ? null
             : new MachineContext(run, manager, run.Text(NewCluster));
+        // A repeated command finds its context, or was interrupted before a second host joined.
+        if (run.Has(NewCluster) && nodes.Count > 1 && context is { Exists: false })
+            throw new CliException(
+                ExitCode.Conflict, $"{manager!.Name} is a manager of an existing cluster; nothing was changed", null,
+                $"Name another host first, or omit {NewCluster} to add the hosts to that cluster.");
         if (group.IsDryRun)
         {
             foreach (var machine in group.Working)
@@ -128,8 +139,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
             await machine.Shell.RunAsync("start Docker", ["start_docker"], ct);
         await machine.InstallAsync(installation, ct);
         await machine.Shell.RunAsync("enable the service", ["enable_service"], ct);
-        if (!installation.Restarts)
-            return;
+        // Also a running daemon: it has no tasks yet, and reads its settings and looks for WireGuard only at its start.
         machine.Report("starting the service");
         await machine.Shell.RunAsync("start the service", ["restart_service"], ct);
     }
@@ -159,7 +169,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         switch (plan.Membership)
         {
             case MembershipStep.Init:
-                machine.Report($"creating a cluster at {address}");
+                machine.Report($"creating a cluster at {address ?? "the configured address"}");
                 await machine.Api.InitSwarmAsync(new SwarmInitDto { AdvertiseAddr = address, Spec = new() }, ct);
                 break;
             case MembershipStep.Promote:

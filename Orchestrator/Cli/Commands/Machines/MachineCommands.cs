@@ -51,10 +51,13 @@ internal static class MachineCommands
 
     /// <summary>The recorded destination of the node with this name or ID, or else the text as a destination.</summary>
     public static SshAddress Resolve(string text, IReadOnlyList<NodeDto> nodes, MachineRecords records) =>
+        (NodeNamed(text, nodes) is { } node ? records.Find(node.Id) : null) ?? ParseHost(text);
+
+    public static NodeDto? NodeNamed(string text, IReadOnlyList<NodeDto> nodes) =>
         nodes.Where(node => node.Id == text || NameSearch.NameOf(node) == text).ToList() switch
         {
-            [var node] => records.Find(node.Id) ?? ParseHost(text),
-            [] => ParseHost(text),
+            [var node] => node,
+            [] => null,
             _ => throw CliException.Usage($"several nodes are named {text}: use a node ID or USER@HOST"),
         };
 

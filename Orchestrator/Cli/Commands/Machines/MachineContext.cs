@@ -12,7 +12,6 @@ internal sealed class MachineContext
     private readonly Machine _manager;
     private readonly ContextStore _store;
     private readonly string _name;
-    private readonly bool _exists;
 
     /// <param name="name">null for the manager's host name</param>
     /// <exception cref="CliException">the name is not valid, or belongs to another address</exception>
@@ -20,18 +19,22 @@ internal sealed class MachineContext
     {
         (_run, _manager, _store) = (run, manager, ContextStore.Of(run.Context));
         _name = ContextStore.CheckName(name ?? manager.Facts.Hostname);
-        _exists = _store.Contains(_name);
-        if (_exists && !_store.Read(_name).Hosts.Contains(manager.Address.ToString(), StringComparer.Ordinal))
+        Exists = _store.Contains(_name);
+        if (Exists && !_store.Read(_name).Hosts.Contains(manager.Address.ToString(), StringComparer.Ordinal))
             throw new CliException(
                 ExitCode.Conflict, $"context {_name} already exists with another address; nothing was changed", null,
-                "Choose another name with --new-cluster NAME, or remove the context.");
+                manager.IsMember && name is null
+                    ? "Select that context if it belongs to this cluster, or add --no-context."
+                    : "Choose another name with --new-cluster NAME, or remove the context.");
     }
+
+    public bool Exists { get; }
 
     /// <summary>An <c>ssh://</c> address does not use sudo, so the account itself needs the socket.</summary>
     private bool GrantsAccess => _manager.Facts is { Uid: not 0, AccessUid: null };
 
     public IEnumerable<string> Describe() =>
-        new[] { GrantsAccess ? Grant : null, _exists ? null : $"create the context {_name}" }.OfType<string>();
+        new[] { GrantsAccess ? Grant : null, Exists ? null : $"create the context {_name}" }.OfType<string>();
 
     public async Task CreateAsync(CancellationToken ct)
     {
@@ -45,7 +48,7 @@ internal sealed class MachineContext
         }
         else if (facts.Uid != 0 && facts.AccessUid != facts.Uid)
             _manager.Report("warning: another account owns the daemon's socket, so the context may lack access to it");
-        if (_exists)
+        if (Exists)
             return;
         using var held = await _store.LockAsync(ct);
         _store.Write(_name, new ClusterContext { Hosts = [_manager.Address.ToString()] });

@@ -11,7 +11,9 @@ namespace Orchestrator.Cli.Commands.Machines;
 
 /// <summary>Checks all hosts, and then removes one at a time, workers first.</summary>
 /// <param name="cluster">without a namespace, so that it lists the tasks of all</param>
-internal sealed class MachineRemove(Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster)
+/// <param name="named">the nodes that the arguments name, by the destination that they lead to</param>
+internal sealed class MachineRemove(
+    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> named)
 {
     private static readonly TimeSpan DrainLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(1);
@@ -38,9 +40,11 @@ internal sealed class MachineRemove(Invocation run, MachineGroup group, MachineR
         var nodes = await cluster.ListNodesAsync(null, ct);
         using var group = new MachineGroup(
             run, run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
+        var named = run.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
+            text => MachineCommands.Resolve(text, nodes, records), text => MachineCommands.NodeNamed(text, nodes)!);
         await group.ConnectAsync(ct);
         group.ThrowIfFailed("No host was removed. For a host that is gone for good: swarmnet node rm --force NODE");
-        await new MachineRemove(run, group, records, cluster).RemoveAsync(ct);
+        await new MachineRemove(run, group, records, cluster, named).RemoveAsync(ct);
         return ExitCode.Ok;
     }
 
@@ -81,8 +85,10 @@ internal sealed class MachineRemove(Invocation run, MachineGroup group, MachineR
     private async Task<RemovalPlan> PlanAsync(
         Machine machine, IReadOnlyList<NodeDto> nodes, string entry, CancellationToken ct)
     {
-        var node = RemovalPlanner.NodeOf(
-            machine.Facts, machine.Info, nodes, other => records.Find(other.Id) == machine.Address);
+        var meant = named[machine.Address].ToList();
+        var node = RemovalPlanner.NodeOf(machine.Facts, machine.Info, nodes, other =>
+            meant is [var first, ..] ? other.Id == first.Id : records.Find(other.Id) == machine.Address);
+        RemovalPlanner.RequireNamed(node, meant);
         if (node is null)
             return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
         var plan = RemovalPlanner.Plan(
@@ -111,9 +117,12 @@ internal sealed class MachineRemove(Invocation run, MachineGroup group, MachineR
             machine.Report("draining the node");
             await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
             await machine.WaitAsync("drain", DrainLimit, async () =>
-                (await cluster.ListTasksAsync([new("node", id)], ct)).Count(task =>
-                    task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected" or "orphaned"))
-                is var count and > 0 ? $"tasks on the node: {count}" : null, ct);
+            {
+                var node = await cluster.GetNodeAsync(id, ct);
+                var tasks = await cluster.ListTasksAsync([new("node", id)], ct);
+                return tasks.Count(task => DrainWatcher.Remains(task, node)) is var count and > 0
+                    ? $"tasks on the node: {count}" : null;
+            }, ct);
         }
         if (plan.Demotes)
         {

@@ -27,6 +27,9 @@ internal sealed record RemovalPlan(NodeDto? Node, bool Leaves, bool DeletesClust
 /// <summary>The decisions of <c>machine rm</c>. Pure.</summary>
 internal static class RemovalPlanner
 {
+    /// <summary>The first version that can be told to leave through ssh.</summary>
+    private static readonly Version OldestVersion = new(0, 3);
+
     /// <summary>The host's node. For a host that has left, that is its recorded node, if it is down.</summary>
     /// <exception cref="CliException">the host's membership is unknown, or is that of another cluster</exception>
     public static NodeDto? NodeOf(
@@ -35,6 +38,10 @@ internal static class RemovalPlanner
         if (info is null ? facts.Has("membership") : info.Swarm.LocalNodeState == "locked")
             throw new CliException(
                 ExitCode.Conflict, "the host's daemon is stopped or locked", null, "Start or unlock it first.");
+        if (info is { Swarm.LocalNodeState: not "inactive" }
+            && MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)
+            throw Refusal($"the host runs version {version}, which this command cannot remove",
+                "Run \"swarmnet machine upgrade\" first, or \"swarmnet leave\" on the host.");
         if (info is { Swarm.LocalNodeState: not "inactive" })
             return nodes.FirstOrDefault(node => node.Id == info.Swarm.NodeId) ?? throw new CliException(
                 ExitCode.Conflict, "the host is a node of another cluster and was not changed");
@@ -42,6 +49,19 @@ internal static class RemovalPlanner
         return node is null && facts.UnitState != "loaded"
             ? throw new CliException(ExitCode.NotFound, "the host is not a node, and has no swarmnet service")
             : node;
+    }
+
+    /// <summary>An address or alias may have passed to another host since it was recorded.</summary>
+    /// <param name="found">the result of <see cref="NodeOf"/></param>
+    /// <param name="named">the nodes whose names or IDs led to the host</param>
+    /// <exception cref="CliException">the host is not the node that the user named</exception>
+    public static void RequireNamed(NodeDto? found, IEnumerable<NodeDto> named)
+    {
+        if (named.FirstOrDefault(node => node.Id != found?.Id) is { } other)
+            throw Refusal(
+                $"the host is {(found is null ? "not" : $"the node {NameSearch.NameOf(found)} and not")} the node "
+                + NameSearch.NameOf(other),
+                "Name that node's host as USER@HOST. If it is gone for good: swarmnet node rm --force " + other.Id);
     }
 
     /// <param name="nodes">of the cluster, without those that this command removes earlier</param>

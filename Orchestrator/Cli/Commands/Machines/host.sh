@@ -45,6 +45,18 @@ addresses() {
     fi
 }
 
+# The file alone proves nothing: it stays when Docker is uninstalled.
+listens() { # listens SOCKET
+    path=$(readlink -f "$1")
+    [ -S "$path" ] && grep -q " 00010000 .* \(/var\)\?$path\$" /proc/net/unix
+}
+
+# In the file, the unit's environment or its command line. Deleting the zero bytes turns UTF-16 into ASCII.
+settings() {
+    { cat "${configuration:-/etc/swarmnet/swarmnet.json}"; property Environment; property ExecStart; } |
+        tr -d '\000' | tr '[:upper:]_' '[:lower:]-' | grep -aoE '(advertise|listen)-addr' | sed 's/^/has=/'
+}
+
 facts() {
     set +e
     exec 2>/dev/null
@@ -59,8 +71,8 @@ facts() {
         has $program && echo "has=$program"
     done
     [ -d /run/systemd/system ] && echo has=systemd
-    [ -S /var/run/docker.sock ] && echo has=docker-socket
-    systemctl -q is-active docker.service && echo has=docker-service
+    listens /var/run/docker.sock && echo has=docker-socket
+    systemctl -q is-active docker.service && systemctl -q is-enabled docker.service && echo has=docker-service
     grep -qx Y /sys/module/apparmor/parameters/enabled && echo has=apparmor
     grep -q '^ *[0-9]*: [0-9A-F]*:0949 [0-9A-F:]* 0A ' /proc/net/tcp /proc/net/tcp6 && echo has=cluster-port # 2377
     [ -e /var/lib/swarmnet/node.json ] && echo has=membership
@@ -69,6 +81,7 @@ facts() {
     echo "free-binary=$(free_kib "${binary%/*}")"
     echo "free-data=$(free_kib /var/lib)"
     addresses
+    settings
     echo "binary=$binary"
     echo "binary-digest=$(digest "$binary")"
     echo "running-digest=$(digest "/proc/$(property MainPID)/exe")"

@@ -1,3 +1,4 @@
+using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Tasks;
 
@@ -17,11 +18,9 @@ internal static class DrainWatcher
         var told = "";
         while (true)
         {
-            // Nothing is heard of a node that is down: what others have replaced is gone, for all that can be known.
-            var isDown = (await NameSearch.NodeAsync(run, node, ct)).Status.State == "down";
+            var current = await NameSearch.NodeAsync(run, node, ct);
             var left = (await TaskListing.RowsAsync(run, [new("node", node)], named: true, ct))
-                .Where(row => !Ended.Contains(row.Task.Status.State)
-                    && !(isDown && Ended.Contains(row.Task.DesiredState ?? "")))
+                .Where(row => Remains(row.Task, current))
                 .ToList();
             var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(run, left, ct);
             if (news != told)
@@ -31,6 +30,10 @@ internal static class DrainWatcher
             await Task.Delay(Period, run.Context.Clock, ct);
         }
     }
+
+    /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
+    public static bool Remains(TaskDto task, NodeDto node) =>
+        !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
 
     /// <summary>How many are left, and for each service what one of them waits for.</summary>
     private static async Task<string> DescribeAsync(Invocation run, List<TaskRow> left, CancellationToken ct)
