@@ -29,6 +29,14 @@ public sealed class LogResumptionTests
         Assert.That((rotated.Positions.Count, rotated.HasGap), Is.EqualTo((2, true)));
     }
 
+    [Test]
+    public void A_log_that_has_older_lines_but_lacks_the_position_has_a_gap([Values(LogStream.Stdout, LogStream.Stderr)] LogStream stream)
+    {
+        var position = new SinkPosition { Time = Line(LogStream.Stdout, 20).Timestamp, Stream = LogStream.Stdout, Number = 1 };
+        var (positions, hasGap) = Read([Line(stream, 10), Line(stream, 5000)], position);
+        Assert.That((positions.Count, hasGap), Is.EqualTo((1, true)));
+    }
+
     /// <summary>Times repeat, pause, and are slightly out of order across the streams.</summary>
     private static (List<LogLine> Log, List<SinkPosition> Positions) Generate(int seed)
     {

@@ -31,6 +31,8 @@ internal sealed class LogResumption(SinkPosition? from)
         if (!IsSeeking)
             return last;
         var isPast = followsGap || line.Timestamp > (line.Stream == from!.Stream ? from.Time : from.Time + Skew);
+        // The log can also be rotated during the search, or between the position and a line of the other stream.
+        followsGap = isPast;
         IsSeeking = !isPast && last != from;
         return isPast ? last : null;
     }

@@ -20,6 +20,9 @@ internal sealed class SinkReader(
     /// <summary>A reader that has waited longer for the queue may have been overtaken by the rotation.</summary>
     private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
 
+    /// <summary>A late reader that gets no line for this long has reached the end of its open files.</summary>
+    private static readonly TimeSpan IdleLimit = TimeSpan.FromMilliseconds(500);
+
     private SinkContainer _container = saved;
     private bool _wasRunning;
 
@@ -88,16 +91,37 @@ internal sealed class SinkReader(
         return IsRemoved = true;
     }
 
+    /// <summary>
+    /// A late reader reopens the log as soon as it is idle. The next line may be the last one of a task that is being
+    /// removed, and then no log is left to reopen.
+    /// </summary>
     private async Task<ReadEnd> ReadAsync(ContainerObservation container, CancellationToken ct)
     {
-        var resumption = new LogResumption(_container.Position);
+        using var idle = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
+        try
+        {
+            return await CopyAsync(container, idle, ct);
+        }
+        catch (OperationCanceledException) when (idle.IsCancellationRequested && !ct.IsCancellationRequested)
+        {
+            return ReadEnd.Reopen;
+        }
+    }
+
+    private async Task<ReadEnd> CopyAsync(
+        ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
+        var (resumption, joiner, isGone) = (new LogResumption(_container.Position), new CharacterJoiner(), false);
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var opened = clock.GetUtcNow();
         var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
         // Opening scans the log. Counting that time keeps a large log from being scanned continually.
         bool IsLate() => paused > MaxLag + openingTime;
-        await foreach (var line in runtime.LogsAsync(container, options, ct))
+        await foreach (var piece in runtime.LogsAsync(container, options, either.Token))
         {
+            idle.CancelAfter(Timeout.InfiniteTimeSpan);
+            var line = joiner.Join(piece);
             if (line.Stream == LogStream.System)
             {
                 if (!resumption.IsSeeking && (_noticed is null || _noticed.Position != _container.Position))
@@ -107,8 +131,12 @@ internal sealed class SinkReader(
             openingTime ??= clock.GetUtcNow() - opened;
             // Docker silently skips files that were created and rotated while a reader was paused. Reading again from
             // the position shows whether that happened.
-            if (IsLate() && line.Timestamp > opened)
-                return ReadEnd.Reopen;
+            if (IsLate() && line.Timestamp > opened && !isGone)
+            {
+                if (await InspectAsync(ct) is not null)
+                    return ReadEnd.Reopen;
+                isGone = true; // the open files are all that is left
+            }
             if (_wasRunning)
                 await SetCompleteAsync(false, ct);
             if (resumption.Take(line, out var followsGap) is not { } position)
@@ -123,8 +151,10 @@ internal sealed class SinkReader(
             await queue.WriteAsync(new SinkEntry(_container, line), ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
             paused = isCaughtUp ? TimeSpan.Zero : paused + clock.GetElapsedTime(begin);
+            if (IsLate() && _wasRunning && !isGone)
+                idle.CancelAfter(IdleLimit);
         }
-        return IsLate() ? ReadEnd.Late : ReadEnd.Complete;
+        return isGone || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
     }
 
     private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>
