@@ -21,8 +21,11 @@ def start(request: Any) -> None:
 
 def append(name: str, records: list[Any]) -> None:
     # swarmnet does not send a record again after a 2xx response, so it must be on disk first.
-    with writing, open(folder / name, "a", encoding="utf-8") as file:
-        file.write("".join(json.dumps(record) + "\n" for record in records))
+    with writing, open(folder / name, "a+b") as file:
+        # A crash or a full disk can leave half a line, which must not spoil the next record.
+        if file.tell() > 0 and os.pread(file.fileno(), 1, file.tell() - 1) != b"\n":
+            file.write(b"\n")
+        file.write("".join(json.dumps(record) + "\n" for record in records).encode())
         file.flush()
         os.fsync(file.fileno())
 
