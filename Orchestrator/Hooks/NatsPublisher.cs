@@ -129,8 +129,8 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
             return HookAnswer.Outage(link.Failure ?? (limit.IsCancellationRequested
-                ? $"no acknowledgement within {HookSender.Patience.Seconds} s: check that a JetStream stream matches "
-                    + $"the subject {subject}"
+                ? $"no acknowledgement within {HookSender.Patience.Seconds} s: check that a JetStream stream without "
+                    + $"no_ack matches the subject {subject}"
                 : e.GetBaseException().Message));
         }
     }
