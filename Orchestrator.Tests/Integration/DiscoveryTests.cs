@@ -142,6 +142,43 @@ internal sealed class DiscoveryTests
         Assert.That(worker.ReadLog(), Does.Contain("missed a CA rotation"));
     }
 
+    [Test, Category("Long")]
+    public async Task A_manager_without_a_leader_does_not_follow_a_restored_backup()
+    {
+        _cluster.Url = $"file://{_cluster.ListFile}";
+        await _cluster.WriteListAsync([1]);
+        var managers = await Task.WhenAll(_cluster.StartAsync(1, "manager"), _cluster.StartAsync(2, "manager"));
+        await _cluster.FoundAsync(managers[0]);
+        await managers[0].WaitReachableAsync(2);
+        var (passphrase, backup) = (_server.PathOf("passphrase"), _server.PathOf("backup"));
+        await File.WriteAllTextAsync(passphrase, "correct horse battery staple");
+        (await managers[0].SwarmnetAsync("backup", "--passphrase-file", passphrase, backup)).Succeeded();
+        var copy = await _cluster.StartAsync(Foreign, role: null);
+        (await copy.SwarmnetAsync("restore", "--passphrase-file", passphrase, backup)).Succeeded();
+
+        await _cluster.WriteListAsync([Foreign]);
+        await managers[1].Kill9Async();
+        await WaitLogAsync(managers[0], "is not in this manager's Raft group");
+        await managers[1].StartAgainAsync();
+        await managers[0].WaitReachableAsync(2);
+    }
+
+    [Test, Category("Long")]
+    public async Task A_host_that_cannot_become_a_manager_is_admitted_once_in_each_round()
+    {
+        var manager = await _cluster.StartAsync(1, role: null);
+        await _cluster.FoundAsync(manager);
+        await using var relay = new Relay(_cluster.Address(1));
+        _cluster.Url = $"nodes://{_cluster.Address(1)},{relay.Address}";
+        var blocked = await _cluster.StartAsync(Hanging, "manager"); // its port is in use
+        await WaitLogAsync(blocked, "retrying: cannot listen");
+
+        // Log lines start with their time, so sorting merges the two logs.
+        var merged = string.Join('\n', $"{manager.ReadLog()}\n{blocked.ReadLog()}".Split('\n').Order(StringComparer.Ordinal));
+        var round = merged.Split("cannot join a cluster yet, retrying: cannot listen")[0].Split("cannot join a cluster yet")[^1];
+        Assert.That(round.Split("has joined as Manager"), Has.Length.EqualTo(2), merged);
+    }
+
     private static async Task RestartAsync(DaemonProcess daemon)
     {
         Assert.That(await daemon.TerminateAsync(), Is.Zero);

@@ -83,7 +83,7 @@ internal enum SearchStage
     /// <summary>A server responded, but it is not a manager with a trusted certificate.</summary>
     Untrusted,
 
-    /// <summary>A manager of another CA responded.</summary>
+    /// <summary>A manager of another CA, or of another Raft group, responded.</summary>
     OtherCa,
 
     /// <summary>A manager of this cluster responded.</summary>

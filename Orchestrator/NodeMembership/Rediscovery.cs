@@ -32,9 +32,16 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
                 await node.Agent.TryCatchUpAsync(address, ct);
             return ManagerProbe.FailureOf(e);
         }
-        if (node.Manager?.Role is { } replica)
-            foreach (var member in replica.Node.Status.Membership.Members.Where(m => m.Node == peer.NodeId.Value))
+        if (node.Manager?.Role is { Node.Status.Membership.Members: { IsEmpty: false } members } replica)
+        {
+            var known = members.Where(member => member.Node == peer.NodeId.Value).ToArray();
+            // A restored backup has the same CA. Its leader would demote this manager, which would erase its log.
+            if (known.Length == 0)
+                return new SearchFailure(SearchStage.OtherCa, $"the manager at {address} is not in this manager's Raft "
+                    + "group. If it has replaced that group, run swarmnet leave --force here and join again");
+            foreach (var member in known)
                 replica.Transport.Suggest(member.Id, address);
+        }
         var leader = "";
         try
         {

@@ -22,28 +22,49 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
             return e.Message;
         }
         return JoinToken.TryParse(text, out var token, out var problem)
-            ? await search.RunAsync((address, attempt) => TryAsync(address, token, attempt), ct)
+            ? await SearchAsync(token, ct)
             : $"{tokenFile}: {problem}";
     }
 
-    /// <summary>A join blocks init, join and leave, so only a verified manager gets that far.</summary>
-    private async Task<SearchFailure?> TryAsync(string address, JoinToken token, CancellationToken ct)
+    private async Task<string?> SearchAsync(JoinToken token, CancellationToken ct)
     {
-        try
+        using var turn = new SemaphoreSlim(1);
+        var (isAdmitted, failure) = (false, (SearchFailure?)null);
+        return await search.RunAsync(AttemptAsync, ct);
+
+        async Task<SearchFailure?> AttemptAsync(string address, CancellationToken attempt)
         {
-            await _probe.VerifyAsync(address, token, ct);
-            await node.JoinUnattendedAsync(
-                new JoinCommand { JoinToken = token.Reveal(), RemoteAddresses = [address] },
-                identity => AdvertisedAsync(address, identity, ct), ct);
-            return null;
-        }
-        catch (PeerException e)
-        {
-            return ManagerProbe.FailureOf(e);
-        }
-        catch (ApiException e)
-        {
-            return new SearchFailure(SearchStage.Verified, e.Message);
+            try
+            {
+                // A join blocks init, join and leave, so only a verified manager gets that far.
+                await _probe.VerifyAsync(address, token, attempt);
+            }
+            catch (PeerException e)
+            {
+                return ManagerProbe.FailureOf(e);
+            }
+            await turn.WaitAsync(attempt);
+            try
+            {
+                // After an admission, each further address would only create and remove another node.
+                if (isAdmitted)
+                    return failure;
+                var command = new JoinCommand { JoinToken = token.Reveal(), RemoteAddresses = [address] };
+                await node.JoinUnattendedAsync(command, identity =>
+                {
+                    isAdmitted = true;
+                    return AdvertisedAsync(address, identity, attempt);
+                }, attempt);
+                return failure = null;
+            }
+            catch (ApiException e)
+            {
+                return failure = new SearchFailure(SearchStage.Verified, e.Message);
+            }
+            finally
+            {
+                turn.Release();
+            }
         }
     }
 
