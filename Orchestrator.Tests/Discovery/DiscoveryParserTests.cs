@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Discovery;
 using Orchestrator.Tests.Consensus;
+using Orchestrator.Tests.Integration;
 
 namespace Orchestrator.Tests.Discovery;
 
@@ -69,6 +70,16 @@ public sealed class DiscoveryParserTests
             File.WriteAllText(directory.Child("token"), content);
         Assert.That(() => SettingFile.ReadSecret(directory.Child("token"), "the file"),
             Throws.TypeOf<DiscoveryException>().With.Message.Contains(message).And.Message.Not.Contains("hunter2"));
+    }
+
+    [Test]
+    public async Task A_named_pipe_is_refused_without_waiting_for_a_writer()
+    {
+        using var directory = new TemporaryDirectory();
+        (await Programs.RunAsync("mkfifo", directory.Child("token"))).Succeeded();
+        Assert.That(SettingFile.Stamp(directory.Child("token")).Length, Is.Zero);
+        Assert.That(() => SettingFile.Read(directory.Child("token"), "the file"),
+            Throws.TypeOf<DiscoveryException>().With.Message.Contains("use a regular file"));
     }
 
     [Test]

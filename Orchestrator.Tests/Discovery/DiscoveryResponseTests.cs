@@ -16,6 +16,7 @@ public sealed class DiscoveryResponseTests
     private static readonly ManagerRegistration Entry = new("n1", "192.0.2.1:2377");
 
     [TestCase("consul", 403, "token hunter2\nis unknown", "status 403: token [redacted] is unknown")]
+    [TestCase("consul", 404, "no such backend", "status 404")]
     [TestCase("consul", 307, "", "status 307")]
     [TestCase("consul", 200, "<html>", "not that of consul")]
     [TestCase("consul", 200, "[{\"Value\":1,\"Value\":2}]", "not that of consul")]

@@ -45,12 +45,24 @@ internal sealed class DiscoverySourceTests
     }
 
     [Test]
+    public async Task Consul_is_reached_by_name_and_its_folder_key_is_not_an_entry()
+    {
+        await using var server = new DiscoveryServer();
+        await server.StartConsulAsync();
+        await Eventually.Get("a leader in Consul", () => Programs.RunAsync(
+            "curl", "-sf", "--noproxy", "*", "-XPUT", $"http://{server.Address}/v1/kv/blue/managers/"), put => put.ExitCode == 0);
+        var listed = await Source($"consul://localhost:{server.Address.Split(':')[1]}/blue").ListAsync(default);
+        Assert.That((listed.Addresses.Length, listed.Ignored), Is.EqualTo((0, "")));
+    }
+
+    [Test]
     public async Task DNS_reads_both_address_families_and_SRV_answers_that_need_TCP()
     {
         await using var server = new DiscoveryServer();
         await server.StartDnsmasqAsync(
         [
             "--host-record=m.test,192.0.2.1,2001:db8::1", "--cname=alias.test,m.test", "--srv-host=_s._tcp.test,gone.test,1",
+            "--srv-host=_ip._tcp.test,192.0.2.1,1",
             .. Enumerable.Range(1, 40).Select(port => $"--srv-host=_s._tcp.test,m.test,{port}"),
         ]);
         var option = $"server={server.Address}";
@@ -59,6 +71,7 @@ internal sealed class DiscoverySourceTests
         var srv = await Source("dns+srv://_s._tcp.test", option).ListAsync(default);
         Assert.That(srv.Addresses, Has.Length.EqualTo(80));
         Assert.That(srv.Ignored, Is.EqualTo("gone.test. has no address"));
+        await FailsAsync(Source("dns+srv://_ip._tcp.test", option), "host name instead of an IP address");
         await FailsAsync(Source("dns://gone.test", option), "has no address");
         await FailsAsync(Source("dns://example.com", option), "REFUSED");
     }

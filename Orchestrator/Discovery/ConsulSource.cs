@@ -12,7 +12,9 @@ internal sealed class ConsulSource(DiscoverySettings settings, TimeProvider time
     public Task<DiscoveredAddresses> ListAsync(CancellationToken ct) => _http.OnAnyEndpointAsync(async endpoint =>
     {
         var pairs = await CallAsync(endpoint, HttpMethod.Get, $"{_folder}?recurse=true", body: null, ct);
-        return DiscoveredAddresses.From((pairs?.AsArray() ?? []).Select(ValueOf));
+        // Consul's web UI stores a folder as a key without a value.
+        return DiscoveredAddresses.From((pairs?.AsArray() ?? [])
+            .Where(pair => pair?["Key"]?.GetValue<string>() is not [.., '/']).Select(ValueOf));
     });
 
     public Task<bool> RegisterAsync(ManagerRegistration entry, CancellationToken ct) =>
@@ -62,7 +64,9 @@ internal sealed class ConsulSource(DiscoverySettings settings, TimeProvider time
         {
             TokenHeader = "X-Consul-Token",
             Secret = settings.Option("token-file") is { } file ? SettingFile.ReadSecret(file, "the token-file") : null,
-            AllowsNotFound = true,
+            // The 404 of a proxy or of another server lacks this header, and must not hide the other endpoints.
+            AllowsNotFound = response => path.StartsWith("session/renew/", StringComparison.Ordinal)
+                || response.Headers.Contains("X-Consul-Index"),
         };
         return _http.SendAsync(endpoint, request, ct);
     }

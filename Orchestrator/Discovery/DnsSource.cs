@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Primitives.Tunnels;
 
 namespace Orchestrator.Discovery;
 
@@ -17,11 +18,11 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
 
     public async Task<DiscoveredAddresses> ListAsync(CancellationToken ct)
     {
-        var targets = settings.Scheme == "dns" ? settings.Addresses : await TargetsAsync(ct);
-        var results = await Task.WhenAll(targets.Select(target => TryResolveAsync(target, ct)));
+        var targets = settings.Scheme == "dns" ? new DiscoveredAddresses(settings.Addresses) : await TargetsAsync(ct);
+        var results = await Task.WhenAll(targets.Addresses.Select(target => TryResolveAsync(target, ct)));
         ImmutableArray<string> addresses =
             [.. results.SelectMany(result => result.Addresses).Distinct(StringComparer.Ordinal)];
-        var problem = results.Select(result => result.Ignored).FirstOrDefault(text => text.Length > 0, "");
+        var problem = results.Append(targets).Select(part => part.Ignored).FirstOrDefault(text => text.Length > 0, "");
         return addresses.IsEmpty && problem.Length > 0
             ? throw new DiscoveryException(problem)
             : new DiscoveredAddresses(addresses, problem);
@@ -37,7 +38,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
         var (host, port) = AddressList.Split(address);
         try
         {
-            var found = await Dns.GetHostAddressesAsync(host, ct).WaitAsync(ResolverTimeout, time, ct);
+            var found = await AddressesOfAsync(host).WaitAsync(ResolverTimeout, time, ct);
             return [.. found.Select(ip => new IPEndPoint(ip, port).ToString())];
         }
         catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)
@@ -46,17 +47,26 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
         }
     }
 
+    /// <summary>
+    /// The host's resolver blocks its thread while the name servers are silent. On the thread pool, a few lookups would
+    /// delay Raft and the API.
+    /// </summary>
+    public static Task<IPAddress[]> AddressesOfAsync(string host) => IPAddress.TryParse(host, out var address)
+        ? Task.FromResult<IPAddress[]>([address])
+        : DedicatedThread.RunAsync(() => Dns.GetHostAddresses(host));
+
     /// <summary>Priorities and weights are ignored, because all targets are tried at once.</summary>
-    private async Task<ImmutableArray<string>> TargetsAsync(CancellationToken ct)
+    private async Task<DiscoveredAddresses> TargetsAsync(CancellationToken ct)
     {
         var lookup = _server
             ?? new DnsLookup(DnsLookup.ServersIn(SettingFile.Read("/etc/resolv.conf", "the file")), time);
         var records = await lookup.QueryAsync(settings.Location, DnsRecordType.Srv, ct);
-        return
-        [
-            .. records.Select(record => AddressList.Normalize(record.Host, record.Port)).OfType<string>()
-                .Distinct(StringComparer.Ordinal).Take(MaxTargets),
-        ];
+        var targets = records.Select(record => AddressList.Normalize(record.Host, record.Port)).ToArray();
+        return new DiscoveredAddresses(
+            [.. targets.OfType<string>().Distinct(StringComparer.Ordinal).Take(MaxTargets)],
+            targets.Any(target => target is null)
+                ? "each SRV record needs a port, and a host name instead of an IP address as its target"
+                : "");
     }
 
     private async Task<DiscoveredAddresses> TryResolveAsync(string target, CancellationToken ct)

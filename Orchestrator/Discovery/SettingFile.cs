@@ -1,4 +1,5 @@
 using Orchestrator.Primitives;
+using Orchestrator.Primitives.Archives;
 
 namespace Orchestrator.Discovery;
 
@@ -12,6 +13,8 @@ internal static class SettingFile
     /// <exception cref="DiscoveryException">it is missing, unreadable, too large or not text</exception>
     public static string Read(string path, string purpose)
     {
+        if (IsSpecial(path))
+            throw new DiscoveryException($"{purpose} {path} is a pipe, a socket or a device: use a regular file");
         try
         {
             using var file = File.OpenRead(path);
@@ -49,6 +52,8 @@ internal static class SettingFile
     /// <summary>Changes when the file, or the target of its link, is written, replaced, created or removed.</summary>
     public static (DateTime Written, long Length) Stamp(string path)
     {
+        if (IsSpecial(path))
+            return default;
         try
         {
             using var file = File.OpenHandle(path);
@@ -57,6 +62,19 @@ internal static class SettingFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
             return default;
+        }
+    }
+
+    /// <summary>Opening a named pipe would wait for a writer without a limit.</summary>
+    private static bool IsSpecial(string path)
+    {
+        try
+        {
+            return FileCalls.Stat(path, followsLink: true)?.Kind == PathKind.Special;
+        }
+        catch (IOException)
+        {
+            return false; // opening the file reports the cause
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -63,6 +64,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
             using var client = new HttpClient(new SocketsHttpHandler
             {
                 UseProxy = false, UseCookies = false, AllowAutoRedirect = false, SslOptions = LoadTls(certificates),
+                ConnectCallback = ConnectAsync,
             })
             {
                 Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = MaxResponseBytes,
@@ -75,7 +77,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
                 request.Headers.TryAddWithoutValidation(call.TokenHeader, call.Secret);
             using var response = await client.SendAsync(request, either.Token);
             var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(either.Token));
-            if (call.AllowsNotFound && response.StatusCode == HttpStatusCode.NotFound)
+            if (response.StatusCode == HttpStatusCode.NotFound && call.AllowsNotFound(response))
                 return null;
             return response.IsSuccessStatusCode
                 ? JsonNode.Parse(body)
@@ -103,6 +105,23 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
         value?.GetValue<string>() is { } text && System.Buffers.Text.Base64.IsValid(text)
             ? Encoding.UTF8.GetString(Convert.FromBase64String(text))
             : null;
+
+    /// <summary>Like the default, but see <see cref="DnsSource.AddressesOfAsync"/>.</summary>
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
+    {
+        var addresses = await DnsSource.AddressesOfAsync(context.DnsEndPoint.Host).WaitAsync(ct);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, ct);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     private static string Excerpt(string text, string? secret)
     {
@@ -175,5 +194,6 @@ internal sealed class StoreRequest(HttpMethod method, string path, string? body 
     /// <summary>Removed from error messages.</summary>
     public string? Secret { get; init; }
 
-    public bool AllowsNotFound { get; init; }
+    /// <summary>Whether a response with status 404 means that the object does not exist.</summary>
+    public Func<HttpResponseMessage, bool> AllowsNotFound { get; init; } = static _ => false;
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Discovery through ZooKeeper. Each manager is an ephemeral node, /PREFIX/managers/NODE_ID, with its address."""
+import contextlib
 import json
 import logging
 import os
@@ -9,7 +10,7 @@ import time
 from http.server import BaseHTTPRequestHandler
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoNodeError
+from kazoo.exceptions import NoAuthError, NoNodeError
 from kazoo.security import CREATOR_ALL_ACL
 
 TIMEOUT = 4  # seconds; the daemon waits 10 for a response
@@ -99,11 +100,12 @@ def list_managers(request):
     client = connect(hosts, TIMEOUT)
     try:
         names = client.get_children_async(folder).get(timeout=TIMEOUT)
-        reads = [client.get_async(f"{folder}/{name}") for name in names]
-        for read in reads:
-            read.wait(TIMEOUT)
-        # An entry that has just expired, or that another user protects, must not hide the others.
-        return {"addresses": [(read.value[0] or b"").decode(errors="replace") for read in reads if read.successful()]}
+        addresses = []
+        for read in [client.get_async(f"{folder}/{name}") for name in names]:
+            # An entry that has just expired, or that another user protects, must not hide the others.
+            with contextlib.suppress(NoNodeError, NoAuthError):
+                addresses.append((read.get(timeout=TIMEOUT)[0] or b"").decode(errors="replace"))
+        return {"addresses": addresses}
     except NoNodeError:
         return {"addresses": []}
     finally:
