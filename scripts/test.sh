@@ -57,9 +57,11 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 }
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
-lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,GatewayLab}Tests
+# The next four run at once, and are filled to take about equally long.
+lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,Recovery}Tests Page.PageTests \
+  {Gateway,ClusterEngine,TaskAccess}LabTests
 lane applications Integration.{Application,StacksLab,Durability}Tests TaskSocketLabTests OldestEngineTests \
-  {Namespace,SecurityContext,PushedImage,PortInference,Kubernetes,VolumeMove}LabTests \
+  {Namespace,SecurityContext,PushedImage,PortInference,VolumeMove}LabTests \
   Chaos.ChaosTests Page.{TeamPage,Terminal}Tests
 lane labs TestCategory=Lab
 lane daemons Tests.Integration
@@ -126,16 +128,16 @@ filter_needs_releases() {
 when_idle() { setsid -w sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh "$@"; }
 
 run_all() {
-  # CPU-bound work ends before real daemons start, whose timeouts it would overrun. Lint only takes idle time, most of
-  # which is in the last lane.
+  # CPU-bound work ends before clusters of real daemons start, whose timeouts it would overrun. Lint only takes idle
+  # time, most of which is in the last lane.
   step lint when_idle scripts/lint.sh &
   run_unit & local busy=($!)
-  { step released-builds scripts/build-releases.sh; run engines; } & busy+=($!)
+  { step released-builds scripts/build-releases.sh; run engines; run networks; } & busy+=($!)
   await_native_build
   wait "${busy[@]}"
   run labs & busy=($!)
   run daemons & busy+=($!)
-  { run networks; run upgrades; } & busy+=($!)
+  run upgrades & busy+=($!)
   run applications
   wait "${busy[@]}"
   # These tests count single lost requests or use the default timeouts, so they need a quiet machine.

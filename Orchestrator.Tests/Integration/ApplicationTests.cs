@@ -101,6 +101,7 @@ internal sealed class ApplicationTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_drain_makes_the_databases_wait_for_their_node_and_loses_no_write()
     {
         await RunAsync("node", "update", "--availability", "drain", $"host{_postgresHost}");

@@ -135,6 +135,7 @@ internal sealed class LabClusterTests(Client client)
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_service_grows_to_thirty_and_shrinks_to_none()
     {
         (await Manager.RunAsync(client, "service", "scale", "-d", "s=30")).Succeeded();

@@ -4,6 +4,7 @@ namespace Orchestrator.Tests.Integration;
 
 /// <summary>The first commands of a Swarm tutorial, word for word, on three hosts that have never been in a cluster.</summary>
 [Category("Lab")]
+[Category("Long")]
 [NonParallelizable]
 internal sealed class OverlayDemoTests
 {
@@ -36,7 +37,7 @@ internal sealed class OverlayDemoTests
         _daemons.Clear();
     }
 
-    [TestCase("docker", Category = "Long")]
+    [TestCase("docker")]
     [TestCase("swarmnet")]
     public async Task The_tutorial_works_on_every_host_and_leaving_leaves_nothing(string client)
     {

@@ -56,6 +56,7 @@ public sealed class PushedImageLabTests
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_changed_image_transfers_only_its_new_layer_and_replaces_the_tasks_until_a_rollback()
     {
         var data = RandomLayer(1, 12_000_000);

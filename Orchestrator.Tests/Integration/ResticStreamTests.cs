@@ -123,6 +123,7 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    [Category("Long")]
     public async Task A_dump_returns_from_an_S3_server_with_a_private_CA()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

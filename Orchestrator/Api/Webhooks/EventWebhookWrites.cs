@@ -47,9 +47,9 @@ internal static class EventWebhookWrites
             Aside = progress.Aside.RemoveAll(one => one.Place.IsBehind(place.JustBefore)),
         }, ct);
 
-    private static Task ChangeAsync(
+    private static async Task ChangeAsync(
         ManagerContext manager, string name, EventPlace place, Func<HookProgress, HookProgress> change,
-        CancellationToken ct) => manager.UntilAcceptedAsync(state =>
+        CancellationToken ct) => await manager.UntilAcceptedAsync(state =>
     {
         var hook = Lookups.Hook(state, name);
         if (state.Events.Find(place) is null)

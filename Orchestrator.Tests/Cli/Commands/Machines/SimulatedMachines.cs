@@ -124,7 +124,7 @@ internal sealed class SimulatedMachines : TimeProvider, IDisposable
 
     public void Dispose() => Home.Dispose();
 
-    private Stream Connect(IReadOnlyList<string> arguments)
+    private Session Connect(IReadOnlyList<string> arguments)
     {
         SshArguments.Enqueue(string.Join(' ', arguments));
         var host = Hosts.GetValueOrDefault(arguments.SkipWhile(word => word != "--").ElementAt(1));

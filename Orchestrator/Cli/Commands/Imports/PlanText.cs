@@ -39,7 +39,7 @@ internal static class PlanText
         plan.Services.Exists(move => move.Old.Record is not null) ? " (a cutover or rollback is unfinished)" : "";
 
     private static void Section(
-        TextWriter output, string title, IReadOnlyList<ImportFinding> findings, IReadOnlyList<string> lines)
+        TextWriter output, string title, List<ImportFinding> findings, IReadOnlyList<string> lines)
     {
         if (lines.Count + findings.Count == 0)
             return;

@@ -3,7 +3,6 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Info;
 using Orchestrator.Cli.Commands.Nodes;
-using Orchestrator.Cli.Contexts;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Model.Words;
 

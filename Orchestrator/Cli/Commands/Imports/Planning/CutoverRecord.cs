@@ -69,16 +69,16 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
             return null;
         try
         {
-            if (JsonNode.Parse(text) is JsonObject json && json["Saved"] is JsonObject saved
+            if (JsonNode.Parse(text) is JsonObject json && json["saved"] is JsonObject saved
                 && saved["Mode"] is JsonObject && saved["Placement"] is null or JsonObject
-                && Enum.TryParse<CutoverPhase>((string?)json["Phase"], out var phase) && Enum.IsDefined(phase)
-                && (string?)json["Cluster"] is { } cluster)
+                && Enum.TryParse<CutoverPhase>((string?)json["phase"], out var phase) && Enum.IsDefined(phase)
+                && (string?)json["cluster"] is { } cluster)
                 return new(phase, cluster, saved)
                 {
-                    Owner = (ulong?)json["Owner"],
-                    Running = (int?)json["Running"] ?? 0,
-                    Places = Texts(json["Places"]),
-                    Removed = Texts(json["Removed"]),
+                    Owner = (ulong?)json["owner"],
+                    Running = (int?)json["running"] ?? 0,
+                    Places = Texts(json["places"]),
+                    Removed = Texts(json["removed"]),
                 };
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException
@@ -139,8 +139,8 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
         changed["Labels"] ??= new JsonObject();
         changed["Labels"]![Label] = new JsonObject
         {
-            ["Phase"] = Phase.ToString(), ["Cluster"] = Cluster, ["Saved"] = Saved.DeepClone(), ["Running"] = Running,
-            ["Places"] = List(Places), ["Removed"] = List(Removed), ["Owner"] = Owner,
+            ["phase"] = Phase.ToString(), ["cluster"] = Cluster, ["saved"] = Saved.DeepClone(), ["running"] = Running,
+            ["places"] = List(Places), ["removed"] = List(Removed), ["owner"] = Owner,
         }.ToJsonString();
         return changed;
     }
