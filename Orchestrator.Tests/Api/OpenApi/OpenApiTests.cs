@@ -23,7 +23,12 @@ public sealed class OpenApiTests
         WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
+    private static string? _document;
+
     private ApiHost _host = null!;
+
+    /// <summary>Generating it takes longer than most tests, and all hosts have the same routes.</summary>
+    private JsonNode Document => JsonNode.Parse(_document ??= OpenApiDocument.Create(_host.Endpoints).ToJsonString())!;
 
     private static IEnumerable<string> JsonReads =>
         DocumentedRoutes.Own.Where(row => row is { Method: "GET", Response.IsJson: true }).Select(row => row.Route);
@@ -92,7 +97,7 @@ public sealed class OpenApiTests
         using var response = await _host.Client.GetAsync(path, HttpCompletionOption.ResponseHeadersRead);
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync());
         var line = await reader.ReadLineAsync().WaitAsync(ApiHost.Patience);
-        var document = OpenApiDocument.Create(_host.Endpoints);
+        var document = Document;
         var media = document["paths"]![path]!["get"]!["responses"]!["200"]!["content"]![$"{response.Content.Headers.ContentType}"]!;
         Assert.That(Mismatches(document, media[OpenApiDocument.EmbeddedJson]!, JsonNode.Parse(line!["data: ".Length..])), Is.Empty);
     }
@@ -101,7 +106,7 @@ public sealed class OpenApiTests
     public async Task An_error_matches_the_error_schema_and_no_other()
     {
         var error = (await _host.GetAsync("/hooks/missing")).Json;
-        var document = OpenApiDocument.Create(_host.Endpoints);
+        var document = Document;
         var schemas = document["components"]!["schemas"]!;
         Assert.That(Mismatches(document, schemas["Error"]!, error), Is.Empty);
         Assert.That(Mismatches(document, schemas["Hook"]!, error), Is.SupersetOf(new[] { "$.code is not declared", "$.ID is missing" }));
@@ -166,7 +171,7 @@ public sealed class OpenApiTests
         var answer = await _host.SendAsync(row.Method, path + query, body);
         Assert.That(row.Successes, Does.Contain(answer.Status), $"{route}: {answer.Body}");
         Assert.That(answer.ContentType, Is.EqualTo(row.Response?.ContentType), route);
-        var document = OpenApiDocument.Create(_host.Endpoints);
+        var document = Document;
         var operation = document["paths"]![row.Path]![row.Method.ToLowerInvariant()]!;
         if (body is not null)
             Assert.That(Mismatches(document, SchemaOf(operation["requestBody"]!), JsonNode.Parse(body)), Is.Empty, route);
