@@ -145,11 +145,15 @@ run_all() {
   wait
 }
 
+# Not a test in a lane, because it downloads Debian's packages.
+try_package() { scripts/package.sh --published && scripts/try-package.sh artifacts/packages/*.deb; }
+
 run_long() {
   step raft-seeds scripts/simulate.sh --seeds 20000
   step chaos scripts/chaos.sh
   step chaos-rounds scripts/chaos.sh --peer swarmnet --minutes 1
   step benchmarks scripts/bench.sh --smoke
+  step package-installation try_package
   step git-installation scripts/try-package.sh "$PWD"
   step machine-commands scripts/try-machine-commands.sh "$SWARMNET_BINARY"
   step machines scripts/try-machines.sh "$SWARMNET_BINARY"

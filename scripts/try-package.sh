@@ -19,7 +19,8 @@ if [ "${TRY_PACKAGE_ROOT:-}" = "" ]; then
   else
     with=gcc,libc6-dev,libicu72,libssl3,ca-certificates
   fi
-  debootstrap --variant=minbase --include=$with bookworm "$root" >"$root.log" 2>&1 ||
+  mirror=$("$(dirname "$0")/lab-cache" mirror)
+  debootstrap --variant=minbase --include=$with bookworm "$root" "$mirror" >"$root.log" 2>&1 ||
     { tail "$root.log" >&2; echo "try-package.sh: no clean Debian could be made" >&2; exit 3; }
   if [ -f "$1" ]; then cp "$1" "$root/swarmnet.deb"; else git clone -q "$1" "$root/root/swarmnet"; fi
   # All that it starts ends with this process, and nothing of this host's network is touched.
