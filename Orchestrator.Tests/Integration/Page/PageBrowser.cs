@@ -54,7 +54,6 @@ internal sealed class PageBrowser : IAsyncDisposable
             if (message.Text.Contains("Content Security Policy"))
                 _errors.Enqueue(message.Text);
         };
-        await ReloadAfterNetworkChangesAsync(page);
         await page.GotoAsync(address);
         return page;
     }
@@ -86,25 +85,5 @@ internal sealed class PageBrowser : IAsyncDisposable
     {
         await _browser.DisposeAsync();
         _driver.Dispose();
-    }
-
-    /// <summary>
-    /// Daemons that run as root add addresses to the host, and Chromium then aborts pending requests. A page whose
-    /// modules were aborted for that reason is reloaded; any other failure to load them still fails the test.
-    /// </summary>
-    private static async Task ReloadAfterNetworkChangesAsync(IPage page)
-    {
-        var aborted = 0;
-        page.RequestFailed += (_, request) =>
-        {
-            if (request is { ResourceType: "script", Failure: "net::ERR_NETWORK_CHANGED" })
-                Volatile.Write(ref aborted, 1);
-        };
-        await page.ExposeFunctionAsync("hasNetworkChanged", () => Interlocked.Exchange(ref aborted, 0) == 1);
-        await page.AddInitScriptAsync("""
-            addEventListener('error', async event => {
-                if (event.target instanceof HTMLScriptElement && await hasNetworkChanged()) location.reload();
-            }, true);
-            """);
     }
 }
