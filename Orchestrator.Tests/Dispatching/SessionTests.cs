@@ -231,7 +231,10 @@ public sealed class SessionTests
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         manager.Proposer.Apply(Change.Delete(Row));
-        await agent.ReceiveAsync<NodeRemoved>(ct);
+        var message = await agent.ReceiveAnyAsync(ct);
+        if (message is SessionSettings { Role: null }) // from a round that had begun before the removal
+            message = await agent.ReceiveAnyAsync(ct);
+        Assert.That(message, Is.InstanceOf<NodeRemoved>());
         await agent.UntilClosedAsync(ct);
         await using var again = await ScriptedAgent.OpenAsync(manager, node, ct);
         await again.ReceiveAsync<NodeRemoved>(ct);
