@@ -101,7 +101,7 @@ public sealed class CutoverPlanTests
     {
         var clusters = new TwoClusters();
         var driver = new DriverDto { Name = "local", Options = new Dictionary<string, string> { ["type"] = "nfs" } };
-        clusters.Volumes.AddRange(hosts.Select(host => new HostVolume($"{host}", "data", driver)));
+        clusters.Volumes.AddRange(hosts.Select(host => new DockerVolumeCopy($"{host}", "data", driver)));
         clusters.Add("db", "b", Volume("data") with { VolumeOptions = isInSpec ? new() { DriverConfig = driver } : null });
         Assert.That(Constraints(clusters.Plan("db")), Is.EqualTo(constraints));
     }

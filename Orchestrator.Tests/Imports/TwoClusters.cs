@@ -23,7 +23,7 @@ internal sealed class TwoClusters
 
     public List<HostContainer> Containers { get; } = [];
 
-    public List<HostVolume> Volumes { get; } = [];
+    public List<DockerVolumeCopy> Volumes { get; } = [];
 
     public OldSwarm Old { get; set; } = new() { DataPort = 4789 };
 

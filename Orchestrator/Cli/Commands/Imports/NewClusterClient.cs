@@ -80,7 +80,7 @@ internal static class NewClusterClient
 
     private static IEnumerable<JsonNode> Items(JsonNode? list) => (list as JsonArray ?? []).OfType<JsonNode>();
 
-    private static HostVolume Volume(JsonNode volume) => new(
+    private static DockerVolumeCopy Volume(JsonNode volume) => new(
         (string)volume["Node"]!, ((string?)volume["Name"] ?? "").Split('/')[^1], new DriverDto
         {
             Name = (string?)volume["Driver"],

@@ -23,7 +23,7 @@ internal sealed record NewCluster
 
     public HostContainers Engines { get; init; } = new(ImmutableHashSet<string>.Empty, []);
 
-    public IReadOnlyList<HostVolume> EngineVolumes { get; init; } = [];
+    public IReadOnlyList<DockerVolumeCopy> EngineVolumes { get; init; } = [];
 
     /// <summary>For each image without a digest, the hosts that have it.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>> Images { get; init; } =
@@ -60,4 +60,4 @@ internal sealed record HostContainer(string Host, string Id, string Name)
     public IReadOnlyList<MountDto> Volumes { get; init; } = [];
 }
 
-internal sealed record HostVolume(string Host, string Name, DriverDto Driver);
+internal sealed record DockerVolumeCopy(string Host, string Name, DriverDto Driver);
