@@ -7,7 +7,7 @@ namespace Orchestrator.Cli.Commands.Machines;
 
 /// <summary>
 /// The ssh destination of each node, in one file per node ID. They are kept on this computer: aliases are personal,
-/// and whoever can label a node must not be able to redirect an administrator's ssh and sudo password.
+/// and a user who can label a node must not be able to redirect an administrator's ssh and sudo password.
 /// </summary>
 internal sealed class MachineRecords(CliContext context)
 {
