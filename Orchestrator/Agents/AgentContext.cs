@@ -30,7 +30,10 @@ public sealed record AgentContext(
 
     public AccessLogReader? AccessLog { get; init; }
 
-    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
+    /// <summary>Null outside of the daemon.</summary>
+    internal PluginHost? PluginHost { get; init; }
+
+    public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
 
     /// <summary>Spreads retries; not for secrets.</summary>
     public Chance Chance { get; init; } = new();

@@ -58,7 +58,7 @@ internal sealed partial class Daemon(HostContext context)
         await using var plugins = new PluginHost(
             new(context.Options.PluginDirectory, new DataPaths(directory).PluginSockets, context.Options.Hostname),
             context.Time, context.Logging.CreateLogger<PluginHost>());
-        context = context with { Plugins = plugins };
+        context = context with { PluginHost = plugins };
         await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
         auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();

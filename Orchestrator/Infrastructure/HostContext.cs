@@ -16,7 +16,10 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
     /// <summary>Null outside of the daemon.</summary>
     public AuditLog? Audit { get; init; }
 
-    public IPlugins Plugins { get; init; } = NoPlugins.Instance;
+    /// <summary>Null outside of the daemon.</summary>
+    public PluginHost? PluginHost { get; init; }
+
+    public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
 
     public IdSource Ids { get; } = IdSource.Secure;
 

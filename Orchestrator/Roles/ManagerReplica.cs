@@ -132,7 +132,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.CreateLogger<KeyRotation>()).RunAsync);
         role._leading.Start("cluster keys", role.Keys.RunAsync);
         role._leading.Start("history copy", ct => role.CopyHistoryAsync(identity, ct));
-        if (context.Plugins is PluginHost plugins)
+        if (context.PluginHost is { } plugins)
             role._leading.Start("plugins", new PluginFollower(plugins, store, role.Proposer, context.Time).RunAsync);
         return role;
     }

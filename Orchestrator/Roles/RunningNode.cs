@@ -42,7 +42,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         (_state, _identity, _manager) = (node.State, node.Identity, node.Manager);
         (_network, _runtime, _agent) = (network, runtime, agent);
-        _plugins = context.Plugins as PluginHost;
+        _plugins = context.PluginHost;
         _loops = new LoopGroup(context, context.Logging.CreateLogger<RunningNode>());
     }
 
@@ -113,7 +113,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Loggers = context.Logging,
             Network = network,
             Audit = context.Audit,
-            Plugins = context.Plugins,
+            PluginHost = context.PluginHost,
             Traffic = traffic,
             AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,

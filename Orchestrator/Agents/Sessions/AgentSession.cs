@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Orchestrator.Agents.Sampling;
 using Orchestrator.Agents.Streams;
 using Orchestrator.Model;
-using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
@@ -120,7 +119,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     context.Volumes.Take(set);
                     break;
                 case PluginSet set:
-                    (agent.Plugins as PluginHost)?.Assign(set.Plugins);
+                    agent.PluginHost?.Assign(set.Plugins);
                     break;
                 case StatusReceipt receipt:
                     context.Outbox.Acknowledge(receipt.Number);

@@ -2,7 +2,6 @@ using Orchestrator.Agents.Backups;
 using Orchestrator.Agents.Images;
 using Orchestrator.Agents.Volumes;
 using Orchestrator.Model;
-using Orchestrator.Plugins;
 using Orchestrator.Primitives;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Docker;
@@ -42,7 +41,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             await foreach (var batch in log.ReadAsync(query, ct))
                 await FrameStream.WriteFrameAsync(stream, batch, ct);
         }),
-        PluginStreamRequest query when agent.Plugins is PluginHost host => OutputOnly(async (stream, ct) =>
+        PluginStreamRequest query when agent.PluginHost is { } host => OutputOnly(async (stream, ct) =>
         {
             foreach (var report in host.Inspect(query.Name))
                 await FrameStream.WriteFrameAsync(stream, report, ct);
