@@ -118,9 +118,4 @@ public sealed class DiscoveryParserTests
         }
         Assert.That(rejected, Is.Positive);
     }
-
-    [Test]
-    public void Name_servers_are_read_from_resolv_conf() => Assert.That(
-        string.Join(' ', DnsLookup.ServersIn("# nameserver 192.0.2.9\nsearch test\nnameserver\t192.0.2.1 # a\r\nnameserver x\nnameserver ::1")),
-        Is.EqualTo("192.0.2.1:53 [::1]:53"));
 }

@@ -34,7 +34,7 @@ public sealed class ArchitectureTests
         ["Certificates"] = ["Allocation", "Store", "Model", "Security", "Primitives"],
         ["Histories"] = ["Utilization", "Store", "Model", "Security", "Serialization", "Primitives"],
         ["Plugins"] = ["Store", "Model", "Serialization", "Primitives"],
-        ["Discovery"] = ["Plugins", "Model", "Security", "Serialization", "Primitives"],
+        ["Discovery"] = ["Plugins", "Networking", "Model", "Security", "Serialization", "Primitives"],
         ["Hooks"] = ["Api", "Plugins", "Store", "Model", "Security", "Primitives"],
         ["Api"] =
         [

@@ -8,30 +8,14 @@ namespace Orchestrator.Discovery;
 /// <summary>Queries name servers directly: .NET can neither look up SRV records nor choose a server.</summary>
 internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider time)
 {
-    public const int Port = 53;
-
-    /// <summary>As in the C library.</summary>
-    private const int MaxServers = 3;
-
     private static readonly TimeSpan ServerTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Chance _chance = new();
 
-    public static ImmutableArray<IPEndPoint> ServersIn(string resolvConf) =>
-    [
-        .. resolvConf.Split('\n')
-            .Select(line => line.Split('#', ';')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-            .Select(words => words is ["nameserver", var text, ..] && IPAddress.TryParse(text, out var address)
-                ? new IPEndPoint(address, Port)
-                : null)
-            .OfType<IPEndPoint>()
-            .Take(MaxServers),
-    ];
-
     /// <exception cref="DiscoveryException">no server gave a valid response</exception>
     public async Task<ImmutableArray<DnsTarget>> QueryAsync(string name, DnsRecordType type, CancellationToken ct)
     {
-        var problem = "/etc/resolv.conf has no name server";
+        var problem = "";
         foreach (var server in servers)
         {
             using var timer = new CancellationTokenSource(ServerTimeout, time);

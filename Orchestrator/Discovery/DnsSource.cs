@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Networking.Dns;
 using Orchestrator.Primitives.Tunnels;
 
 namespace Orchestrator.Discovery;
@@ -13,7 +14,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
 
     /// <summary>Null for the host's resolver.</summary>
     private readonly DnsLookup? _server = settings.Option("server") is { } server
-        ? new DnsLookup([IPEndPoint.Parse(AddressList.Normalize(server, DnsLookup.Port)!)], time)
+        ? new DnsLookup([IPEndPoint.Parse(AddressList.Normalize(server, DnsServers.Port)!)], time)
         : null;
 
     public async Task<DiscoveredAddresses> ListAsync(CancellationToken ct)
@@ -58,8 +59,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
     /// <summary>Priorities and weights are ignored, because all targets are tried at once.</summary>
     private async Task<DiscoveredAddresses> TargetsAsync(CancellationToken ct)
     {
-        var lookup = _server
-            ?? new DnsLookup(DnsLookup.ServersIn(SettingFile.Read("/etc/resolv.conf", "the file")), time);
+        var lookup = _server ?? new DnsLookup(HostServers(), time);
         var records = await lookup.QueryAsync(settings.Location, DnsRecordType.Srv, ct);
         var targets = records.Select(record => AddressList.Normalize(record.Host, record.Port)).ToArray();
         return new DiscoveredAddresses(
@@ -67,6 +67,19 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
             targets.Any(target => target is null)
                 ? "each SRV record needs a port, and a host name instead of an IP address as its target"
                 : "");
+    }
+
+    private static ImmutableArray<IPEndPoint> HostServers()
+    {
+        try
+        {
+            using var file = File.OpenRead("/etc/resolv.conf");
+            return DnsServers.Read(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return DnsServers.Default; // as in the C library
+        }
     }
 
     private async Task<DiscoveredAddresses> TryResolveAsync(string target, CancellationToken ct)
