@@ -15,7 +15,7 @@ namespace Orchestrator.Tests.Agents;
 [CancelAfter(60_000)]
 internal sealed class JoinClientTests
 {
-    private static readonly JoiningHost Host = new("alpha", Availability.Pause);
+    private static readonly JoiningHost Host = new("alpha", Availability.Pause, "key");
 
     private readonly JoinClient _client = new(TimeProvider.System);
     private AgentRig _rig = null!;
@@ -43,7 +43,7 @@ internal sealed class JoinClientTests
         Assert.That((identity.Role, identity.ClusterId), Is.EqualTo((NodeRole.Worker, _rig.Pki.ClusterId)));
         var request = _requests.Single();
         Assert.That((request.Token, request.Hostname), Is.EqualTo((_token.Reveal(), "alpha")));
-        Assert.That(request.Availability, Is.EqualTo(Availability.Pause));
+        Assert.That((request.Availability, request.IdempotencyKey), Is.EqualTo((Availability.Pause, "key")));
     }
 
     [Test]

@@ -45,6 +45,27 @@ public sealed class AdmissionTests
     }
 
     [Test]
+    public async Task A_retry_after_a_lost_response_gets_the_same_node(CancellationToken ct)
+    {
+        using var lost = await JoinWithKeyAsync("first host", ct);
+        using var retried = await JoinWithKeyAsync("first host", ct);
+        Assert.That(retried.NodeId, Is.EqualTo(lost.NodeId));
+        Assert.That(manager.State.Nodes, Has.Count.EqualTo(1));
+
+        using var other = await JoinWithKeyAsync("second host", ct);
+        Assert.That(other.NodeId, Is.Not.EqualTo(lost.NodeId));
+    }
+
+    [Test]
+    public async Task An_idempotency_key_gives_no_certificate_for_a_node_that_has_connected(CancellationToken ct)
+    {
+        using var first = await JoinWithKeyAsync("key", ct);
+        await using var agent = await ScriptedAgent.ConnectAsync(manager, first, ct);
+        using var second = await JoinWithKeyAsync("key", ct);
+        Assert.That(second.NodeId, Is.Not.EqualTo(first.NodeId));
+    }
+
+    [Test]
     public async Task A_rotated_token_is_refused_as_such(CancellationToken ct)
     {
         var old = manager.Cluster.WorkerToken;
@@ -287,6 +308,14 @@ public sealed class AdmissionTests
 
     private JoinRequest Request(KeyAndRequest key) =>
         new() { Token = manager.Cluster.WorkerToken, CertificateRequest = key.RequestPem };
+
+    private async Task<NodeIdentity> JoinWithKeyAsync(string idempotencyKey, CancellationToken ct)
+    {
+        using var key = new KeyAndRequest();
+        var answer = await JoinAsync(Request(key) with { IdempotencyKey = idempotencyKey }, ct);
+        var joined = RecordSerializer.Deserialize<JoinResponse>(await answer.Content.ReadAsByteArrayAsync(ct));
+        return key.Complete(joined.Certificate, manager.Cluster.CaCertificate);
+    }
 
     private async Task<NodeIdentity> RenewAsync(NodeIdentity node, CancellationToken ct)
     {

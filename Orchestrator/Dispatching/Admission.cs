@@ -1,9 +1,11 @@
+using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Serialization;
 using Orchestrator.Store;
 
 namespace Orchestrator.Dispatching;
@@ -43,15 +45,20 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var role = RoleOf(request.Token, cluster, ca);
             if (request.Hostname.Length > MaxHostnameLength)
                 throw Malformed($"the hostname has more than {MaxHostnameLength} characters");
-            if (role == NodeRole.Manager)
+            var id = IdOf(request);
+            // An earlier request of this host may have been committed although its response was lost.
+            var earlier = context.Store.Current.Node(id);
+            if (role == NodeRole.Manager && earlier is null)
                 RequireRoomForManager();
-            var peer = new PeerIdentity(new NodeId(context.Ids.Next()), role, cluster.Id);
+            var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
             var applied = await context.Proposer.ProposeAsync(
                 // The cluster's row holds the tokens: none is good after its rotation.
                 Transaction.Of(
                     Change.Require(cluster),
-                    Change.Create(NodeChanges.Joined(peer.NodeId, role, request, context.Now))),
+                    earlier is null
+                        ? Change.Create(NodeChanges.Joined(id, role, request, context.Now))
+                        : Change.Require(earlier)),
                 ct);
             if (!applied.Accepted)
                 continue;
@@ -116,6 +123,16 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             return;
         }
         throw Refused(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
+    }
+
+    /// <summary>Retries of a join get the same id, from any leader, until that node has connected.</summary>
+    private NodeId IdOf(JoinRequest request)
+    {
+        if (request.IdempotencyKey.Length == 0)
+            return new NodeId(context.Ids.Next());
+        var digest = SHA256.HashData(RecordSerializer.Serialize(request with { CertificateRequest = "" }));
+        var id = new NodeId(IdSource.ToBase36(digest, IdSource.Length));
+        return context.Store.Current.Node(id) is { Status.Address.Length: > 0 } ? new NodeId(context.Ids.Next()) : id;
     }
 
     private Transaction Removal(Node node) =>

@@ -90,6 +90,12 @@ public sealed record JoinRequest
     [Key(2)] public string Hostname { get; init; } = "";
 
     [Key(3)] public Availability Availability { get; init; }
+
+    /// <summary>
+    /// Random and secret. A host repeats it until it has received a certificate, so that a retry gets the node that an
+    /// earlier request created. Empty from older hosts.
+    /// </summary>
+    [Key(4)] public string IdempotencyKey { get; init; } = "";
 }
 
 /// <summary>The answer to a join and to a renewal.</summary>

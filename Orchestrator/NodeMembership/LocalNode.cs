@@ -48,6 +48,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly Channel<RunningNode> _removed = Channel.CreateBounded<RunningNode>(1);
     private volatile RunningNode? _membership;
 
+    /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
+    private string? _joinKey;
+
     /// <summary>The membership that waits for the unlock key.</summary>
     private volatile StoredNode? _locked;
 
@@ -208,7 +211,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         await AllOrNothingAsync(async undo =>
         {
-            var joined = await ClusterJoin.RunAsync(command, _context, ct);
+            var joined = await ClusterJoin.RunAsync(command, _joinKey ??= _context.Ids.Next(), _context, ct);
+            _joinKey = null;
             _identities.Save(joined);
             var state = new StoredNode
             {

@@ -37,6 +37,7 @@ public sealed class JoinClient(TimeProvider clock)
                 CertificateRequest = key.RequestPem,
                 Hostname = host.Hostname,
                 Availability = host.Availability,
+                IdempotencyKey = host.IdempotencyKey,
             };
             using var client = Client(address, ClusterConnector.ForJoining(ca, clock));
             var answer = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), limited);
@@ -151,4 +152,5 @@ public sealed class JoinClient(TimeProvider clock)
 }
 
 /// <summary>What a host says of itself when it joins.</summary>
-public sealed record JoiningHost(string Hostname, Availability Availability);
+/// <param name="IdempotencyKey">see <see cref="JoinRequest.IdempotencyKey"/></param>
+public sealed record JoiningHost(string Hostname, Availability Availability, string IdempotencyKey = "");
