@@ -29,7 +29,9 @@ public sealed class ImportCommandTests
 
     private static readonly byte[] Binary = [0xEF, 0xBB, 0xBF, 0, 0xFF, 13, 10];
 
-    private static IEnumerable<string> Cases => DockerStacksTests.ValidCases;
+    /// <summary>A stack that Docker refuses has no state to import.</summary>
+    private static IEnumerable<string> Cases => DockerStacksTests.ValidCases.Where(name =>
+        DockerStacksTests.Folder is not { } folder || new DockerStack(Path.Combine(folder, name)).State is not null);
 
     [Test]
     public async Task The_plan_changes_nothing_and_a_missing_secret_stops_the_cutover_before_it_begins()
@@ -125,10 +127,10 @@ public sealed class ImportCommandTests
     [TestCaseSource(nameof(Cases))]
     public async Task A_public_stack_is_imported_and_its_Compose_file_takes_it_over(string name)
     {
-        var path = Path.Combine(DockerStacksTests.Folder ?? "/none", name, "golden", "state.json");
-        if (!File.Exists(path))
-            Assert.Ignore("SWARMNET_TEST_FILES has no state of this stack");
-        var stack = new DockerStack(Path.Combine(DockerStacksTests.Folder!, name));
+        if (DockerStacksTests.Folder is null)
+            Assert.Ignore("SWARMNET_TEST_FILES names no folder");
+        var stack = new DockerStack(Path.Combine(DockerStacksTests.Folder, name));
+        var path = Path.Combine(stack.Path, "golden", "state.json");
         var state = JsonNode.Parse((await File.ReadAllTextAsync(path)).Replace("@DIR@", stack.Path, StringComparison.Ordinal))!;
         // The recorded state has only the stack's own objects.
         foreach (var words in stack.Setup.Select(line => ShellWords.Split(line).ToArray()))
