@@ -21,13 +21,14 @@ public sealed class ClusterSimulationTests
     public void Seeds_that_have_found_something_find_nothing_more() =>
         Run([2312, 4230, 5209, 7562, 8044, 9063, 10794, 12632, 13347, 14239]);
 
-    [Test, Category("Long")]
+    /// <summary>Each thousand takes about five minutes of one core.</summary>
+    [Test, Category("Long"), Parallelizable(ParallelScope.All)]
     public void No_seed_of_many_breaks_a_rule([Range(1, 20)] int thousand) => Run(Enumerable.Range(thousand * 1000, 1000));
 
     private static void Run(IEnumerable<int> seeds)
     {
-        foreach (var seed in seeds)
-            if (ClusterSimulation.Failure(seed) is { } failure)
-                Assert.Fail(failure);
+        string[] failures = [.. seeds.Select(seed => ClusterSimulation.Failure(seed)).OfType<string>().Take(5)];
+        if (failures.Length > 0)
+            Assert.Fail(string.Join("\n\n", failures));
     }
 }

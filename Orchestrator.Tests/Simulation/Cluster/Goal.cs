@@ -44,7 +44,7 @@ internal static class Goal
             .FirstOrDefault();
     }
 
-    private static bool HasNoRoom(StateSnapshot state, ServiceTask task) => task is { NodeId: null, Status.State: TaskState.Pending }
+    public static bool HasNoRoom(StateSnapshot state, ServiceTask task) => task is { NodeId: null, Status.State: TaskState.Pending }
         && state.Nodes.Values.Where(node => node.TakesTasks && (task.OnlyNode ?? node.Id) == node.Id && !HasDataElsewhere(state, task, node)).All(node =>
             Host.Memory - state.UsageOf(node.Id).MemoryBytes < state.SpecOf(task).Template.Resources?.Reservations?.MemoryBytes);
 

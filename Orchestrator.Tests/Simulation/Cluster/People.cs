@@ -13,9 +13,14 @@ internal sealed class People(SimulatedCluster cluster)
     private const long MiB = 1 << 20;
 
     private readonly int _slowestSeconds = cluster.Random.Next(2, 30);
+    private readonly HashSet<string> _usedIds = new(StringComparer.Ordinal);
     private bool _waits;
 
-    public void Begin() => PlanNext();
+    public void Begin()
+    {
+        cluster.Observers.Add((_, state) => _usedIds.UnionWith(state.Services.Keys));
+        PlanNext();
+    }
 
     /// <summary>What was asked for last can be had: all services work, and fit on the nodes.</summary>
     /// <returns>true when nothing is left to ask for</returns>
@@ -45,13 +50,17 @@ internal sealed class People(SimulatedCluster cluster)
 
     private void Ask(Manager manager, ImmutableArray<Change> changes)
     {
-        if (changes.IsEmpty)
+        if (changes.IsEmpty || changes.Any(RevivesService))
             return;
         _waits = true;
         manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => _waits = false);
         // A manager that dies never answers.
         cluster.After(TimeSpan.FromSeconds(5), () => _waits = false);
     }
+
+    /// <summary>Ids derive from the index of a manager's state, so a stale manager repeats one. Real ids are random.</summary>
+    private bool RevivesService(Change change) => change is { Value: Service, BasedOn: 0 }
+        && _usedIds.Contains(change.Key) && !cluster.Rules.State.Services.ContainsKey(change.Key);
 
     private ImmutableArray<Change> Founding() =>
     [
@@ -91,12 +100,21 @@ internal sealed class People(SimulatedCluster cluster)
                 yield return change;
         foreach (var service in state.Services.Values)
         {
-            var spec = WithSize(service.Spec, Math.Min((int)service.Spec.Mode.Replicas, cluster.Hosts.Length));
+            var spec = WithSize(service.Spec, Math.Min(FittingReplicas(state, service), cluster.Hosts.Length));
             if (!Images.Is(spec.Template.Container.Image, GoodFor(spec)))
                 spec = WithImage(spec, GoodFor(spec));
             if (spec != service.Spec || service.UpdateStatus is { IsPaused: true })
                 yield return UserWrites.Update(state, service, spec, now);
         }
+    }
+
+    /// <summary>An update cannot complete while a volume ties tasks to a node that is full.</summary>
+    private static int FittingReplicas(StateSnapshot state, Service service)
+    {
+        var waiting = service is { UpdateStatus.IsPaused: true, Spec.Template.Container.Mounts: [{ Type: MountType.Volume }] }
+            ? state.TasksOf(service.Id).Values.Count(task => task.Desired <= TaskState.Complete && Goal.HasNoRoom(state, task))
+            : 0;
+        return Math.Max((int)service.Spec.Mode.Replicas - waiting, 0);
     }
 
     private static ImmutableArray<Change> ChangeNode(Node node, Availability availability) => node.Spec.Availability == availability
