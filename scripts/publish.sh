@@ -8,7 +8,7 @@
 #   scripts/publish.sh --arch arm64  for hosts with other processors (amd64, arm64): artifacts/swarmnet-arm64/swarmnet
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_TieredPGO=0
 
 case $(uname -m) in
   x86_64) own=amd64 ;;
