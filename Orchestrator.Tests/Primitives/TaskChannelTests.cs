@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.WebSockets;
 using Orchestrator.Primitives.Tunnels;
 using Orchestrator.Tests.Builders;
 
@@ -59,6 +60,16 @@ public sealed class TaskChannelTests
             using var stream = new ChannelStream(channel, _ => { }, None);
             Assert.Throws<TaskAccessException>(() => stream.CopyTo(Stream.Null), $"after {length} bytes");
         }
+    }
+
+    [Test]
+    public async Task An_aborted_WebSocket_is_a_lost_connection()
+    {
+        using var socket = WebSocket.CreateFromStream(Stream.Null, new WebSocketCreationOptions());
+        await using var stream = WebSocketStream.Create(socket, WebSocketMessageType.Binary);
+        socket.Abort();
+        await using var channel = new TaskChannel(stream, stream, None);
+        await Assert.ThrowsAsync<TaskAccessException>(() => ReceiveAsync(channel));
     }
 
     [Test]

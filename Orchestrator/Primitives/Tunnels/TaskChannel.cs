@@ -189,6 +189,7 @@ internal sealed class TaskChannel : IAsyncDisposable
         }
     }
 
-    private static bool IsTransportFailure(Exception e) =>
-        e is IOException or WebSocketException or ObjectDisposedException or OperationCanceledException;
+    /// <summary>The stream of an aborted WebSocket throws <see cref="NotSupportedException"/>.</summary>
+    private static bool IsTransportFailure(Exception e) => e is IOException or WebSocketException
+        or ObjectDisposedException or OperationCanceledException or NotSupportedException;
 }
