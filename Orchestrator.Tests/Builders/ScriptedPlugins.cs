@@ -13,7 +13,7 @@ internal sealed class ScriptedPlugins : IPlugins
 
     /// <summary>Takes the plugin's name and the request.</summary>
     public Func<string, JsonNode, Task<PluginResponse>> Respond { get; set; } =
-        static (name, _) => throw new PluginUnavailableException(name, "it has crashed");
+        static (name, _) => throw new PluginUnavailableException(name, "it has crashed: its last output", "it is not running");
 
     public static Task<PluginResponse> Ok(string json) => Task.FromResult(new PluginResponse(200, Encoding.UTF8.GetBytes(json)));
 

@@ -68,7 +68,7 @@ public sealed class SessionSecretsTests
         var respond = _plugins.Respond;
         _plugins.Respond = new ScriptedPlugins().Respond;
         AddTask("a", AddService("db"));
-        await UntilSentAsync("a: it has crashed");
+        await UntilSentAsync("a: it is not running");
         await Eventually.True("two retries", () => Advance() && _plugins.Requests.Count >= 3);
         _plugins.Respond = respond;
         await UntilSentAsync("a: for a");

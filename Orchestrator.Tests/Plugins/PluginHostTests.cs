@@ -84,6 +84,18 @@ public sealed class PluginHostTests
     }
 
     [Test]
+    public async Task The_public_reason_for_a_crashed_plugin_does_not_quote_its_output()
+    {
+        _folder.Install("demo");
+        await using var host = Start(options => options with { Restarts = new(TimeSpan.FromHours(1), TimeSpan.FromHours(1)) });
+        await FailAsync(host, Call("/crash"));
+        await UntilAsync(host, report => report.Phase == PluginPhase.Failed);
+        var failure = (await Assert.ThrowsAsync<PluginUnavailableException>(() => CallAsync(host, "/who")))!;
+        Assert.That(failure.Reason, Is.EqualTo("it exited with code 3: out of cheese"));
+        Assert.That(failure.PublicReason, Does.Contain("swarmnet plugin inspect demo").And.Not.Contain("cheese"));
+    }
+
+    [Test]
     public async Task A_plugin_that_fails_its_probes_is_restarted()
     {
         _folder.Install("demo");

@@ -80,7 +80,7 @@ internal sealed class SecretFetcher(DispatchingContext context)
         }
         catch (PluginUnavailableException e)
         {
-            return result with { Error = e.Reason };
+            return result with { Error = e.PublicReason };
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {

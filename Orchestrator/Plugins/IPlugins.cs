@@ -55,10 +55,14 @@ public sealed record PluginResponse(int Status, ReadOnlyMemory<byte> Body)
 }
 
 /// <summary>The message names the plugin and the cause, and holds no secret setting.</summary>
-public sealed class PluginUnavailableException(string plugin, string reason)
+public sealed class PluginUnavailableException(string plugin, string reason, string? publicReason = null)
     : Exception($"plugin {plugin} is unavailable: {reason}")
 {
     public string Plugin => plugin;
 
+    /// <summary>May quote the host's paths and the plugin's output, which can hold any namespace's data.</summary>
     public string Reason => reason;
+
+    /// <summary>For users who may not read plugins, and for a task's status.</summary>
+    public string PublicReason => publicReason ?? reason;
 }

@@ -45,7 +45,8 @@ internal sealed partial class PluginRunner : IAsyncDisposable
 
     /// <param name="timeout">cancelled when the call has taken too long</param>
     /// <returns>null if the runner was stopped before the call was sent</returns>
-    /// <exception cref="IOException">the plugin is not running, or the call failed</exception>
+    /// <exception cref="IOException">the call failed</exception>
+    /// <exception cref="PluginUnavailableException">the plugin is not running</exception>
     public async Task<PluginResponse?> CallAsync(PluginCall call, CancellationToken timeout, CancellationToken ct)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
@@ -57,7 +58,9 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             if (status.Report.Phase == PluginPhase.Installed)
                 return null;
             if (status.Report.Phase != PluginPhase.Starting)
-                throw new IOException(status.Report.Error);
+                throw new PluginUnavailableException(
+                    Record.Name, status.Report.Error,
+                    $"it is not running; an administrator can see why with \"swarmnet plugin inspect {Record.Name}\"");
             await status.Replaced.Task.WaitAsync(either.Token);
         }
     }

@@ -130,6 +130,22 @@ internal sealed class PluginReviewTests : RouteFixture
                 Does.Contain("Warning: service web was accepted without a review by admission plugin policy"), line);
     }
 
+    [TestCase(false, 503), TestCase(true, 201)]
+    public async Task Only_a_user_who_may_read_plugins_sees_the_output_of_a_crashed_one(bool failsOpen, int status)
+    {
+        await Host.ApplyAsync(Change.Create(Enabled("policy", ExtensionPoints.Admission) with { FailsOpen = failsOpen }));
+        _plugins.Respond = new ScriptedPlugins().Respond;
+        Assert.That(await CreateAsAsync("admin"), Does.Contain("its last output"));
+        Assert.That(await CreateAsAsync("deployer"), Does.Contain("it is not running").And.Not.Contain("its last output"));
+
+        async Task<string> CreateAsAsync(string role)
+        {
+            var user = await Host.CreateUserAsync($"the-{role}", role);
+            var spec = $$"""{"Name":"{{role}}","TaskTemplate":{"ContainerSpec":{"Image":"app"} } }""";
+            return Expect(status, await user.PostAsync("/services/create", spec)).Json.ToJsonString();
+        }
+    }
+
     [Test]
     public async Task Plugins_are_called_in_parallel_and_a_refusal_outweighs_a_failure()
     {

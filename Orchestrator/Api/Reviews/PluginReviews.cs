@@ -2,6 +2,7 @@ using System.Text;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Plugins;
+using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Reviews;
@@ -88,7 +89,8 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
         }
         catch (PluginUnavailableException e)
         {
-            return new Outcome(plugin, null, e.Reason);
+            var readsPlugins = manager.Caller.Has(new Permission(Verb.Read, "plugin"));
+            return new Outcome(plugin, null, readsPlugins ? e.Reason : e.PublicReason);
         }
     }
 
