@@ -9,6 +9,8 @@ public sealed class CrashTests
 {
     private const int Lives = 8;
 
+    private static readonly int[] Seeds = [.. Enumerable.Range(1, TestScale.Choose(sample: 25, all: 25, longRun: 600))];
+
     private TemporaryDirectory _directory = null!;
 
     [SetUp]
@@ -18,7 +20,7 @@ public sealed class CrashTests
     public void TearDown() => _directory.Dispose();
 
     [Test]
-    public Task No_acknowledged_command_is_lost_or_reordered_by_kills_and_power_cuts([Range(1, 25)] int seed) =>
+    public Task No_acknowledged_command_is_lost_or_reordered_by_kills_and_power_cuts([ValueSource(nameof(Seeds))] int seed) =>
         LiveAsync(seed, static (_, _) => Task.CompletedTask);
 
     [Test]

@@ -108,15 +108,23 @@ public sealed class DamageTests
     }
 
     [Test]
-    public void A_segment_whose_header_a_crash_cut_is_dropped([Values(0, 1, 16, 31, 63)] int length)
+    public void A_segment_whose_header_a_crash_cut_is_dropped([Values(0, 1, 16, 31, 63)] int length, [Values] bool hasFullLength)
     {
         using var bench = ThreeRecords();
         var header = SealedHeader.Make(FileHeader.Segment, 4, bench.Home.Keys).Bytes;
-        File.WriteAllBytes(bench.Segment(4), header[..length].ToArray());
+        File.WriteAllBytes(bench.Segment(4), hasFullLength ? Zeroed(header.ToArray(), length, header.Length) : header[..length].ToArray());
         using (var log = bench.Open())
             log.Append([LogBench.Entry(4, "fourth")]);
         bench.Reopen();
         Assert.That(bench.Texts, Is.EqualTo(new[] { "first", "secon", "third", "fourth" }));
+    }
+
+    [Test]
+    public void A_torn_header_in_front_of_records_is_refused([Values(0, 16, 63)] int length)
+    {
+        using var bench = ThreeRecords();
+        LogBench.Change(bench.Segment(1), bytes => Zeroed(bytes, length, SealedHeader.Size));
+        Assert.That(bench.Refusal().Message, Does.Contain("the segment header is damaged"));
     }
 
     [Test]

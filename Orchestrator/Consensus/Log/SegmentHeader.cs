@@ -30,8 +30,8 @@ internal static class SegmentHeader
         var bytes = window.Peek(0, SealedHeader.Size);
         if (FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == 1)
             return bytes.Length < FirstFormatSize;
-        return window.Length <= SealedHeader.Size
-            && (window.Length < SealedHeader.Size || !bytes.ContainsAnyExcept((byte)0));
+        // The file's length may reach the disk before its bytes do. A complete header never ends with a zero.
+        return window.Length < SealedHeader.Size || (window.Length == SealedHeader.Size && bytes[^1] == 0);
     }
 
     private static SealedHeader? ReadFirstFormat(ReadOnlySpan<byte> bytes)
