@@ -86,6 +86,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
             {
                 if (_stateFile.IsNewHost)
                 {
+                    reportedLeaving = false; // the node may join and leave again before the next check
                     LogJoining(tokenFile, _settings.Url);
                     var join = new UnattendedJoin(_node, tokenFile, _search, time);
                     await _joining.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
