@@ -31,6 +31,7 @@ internal sealed class PageBenchmark
 
         await using var browser = await PageBrowser.StartAsync();
         var page = await browser.OpenAsync(fleet.Leader);
+        await page.Locator(".cell").First.WaitForAsync(); // sign-in reloads the page, and is not part of the figure
         var first = new List<double>();
         for (var run = 0; run < Runs; run++)
         {

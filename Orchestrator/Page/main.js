@@ -13,7 +13,7 @@ import { followLinks, here, link } from './route.js';
 import { can, lacks, now, openSession, session, showsDeploy } from './server.js';
 import { serviceView } from './service.js';
 import { servicesView } from './services.js';
-import { askToSignIn, base, signIn, storedToken, takeToken } from './signin.js';
+import { askToSignIn, base, removeFromUrl, signIn, storedToken, tokenInUrl } from './signin.js';
 import { taskView } from './task.js';
 import { configsView, networksView, secretsView } from './things.js';
 import { trafficView } from './traffic.js';
@@ -217,8 +217,9 @@ function keys(event) {
 
 /** An address with a token may come to a page that is open already. */
 async function takeSession() {
-    const token = takeToken();
+    const token = tokenInUrl();
     if (token && token !== storedToken()) await signIn(token);
+    removeFromUrl(token);
     await openSession();
 }
 

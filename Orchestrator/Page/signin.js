@@ -23,11 +23,18 @@ function tokenIn(text) {
     return /^([\w-]+(\.[\w-]+){1,2}|swarmnet[_-][\w.-]+)$/.test(token) ? token : '';
 }
 
-/** Takes a token out of the address, where it would stay in the history. */
-export function takeToken() {
-    const token = tokenIn(location.hash);
-    if (token) history.replaceState(history.state, '', location.pathname + location.search);
-    return token;
+/** @returns {string} the token in the URL's fragment; '' when there is none */
+export function tokenInUrl() {
+    return tokenIn(location.hash);
+}
+
+/**
+ * Keeps the token out of the history. Call it only once the server has answered: until then, a reload or a retry needs
+ * the token.
+ * @param {string} token
+ */
+export function removeFromUrl(token) {
+    if (token && token === tokenInUrl()) history.replaceState(history.state, '', location.pathname + location.search);
 }
 
 /**
@@ -122,7 +129,9 @@ function start(form) {
     async function attempt(token) {
         news.textContent = 'Signing in…';
         try {
-            if (await signIn(token)) open();
+            const session = await signIn(token);
+            removeFromUrl(token);
+            if (session) open();
             else if (token.startsWith('swarmnet'))
                 news.textContent =
                     'This token is unknown, has expired or was revoked. Ask an administrator for a new one.';
@@ -142,12 +151,12 @@ function start(form) {
     news.textContent = sessionStorage.getItem(News) ?? '';
     sessionStorage.removeItem(News);
     const query = new URLSearchParams(location.search);
-    const known = takeToken() || storedToken();
+    const known = tokenInUrl() || storedToken();
     if (query.has('state') && location.pathname.endsWith('/signin.html')) tokenFromRedirect(query).then(attempt, fail);
     else if (known) attempt(known);
     showProviders(fail);
     window.addEventListener('hashchange', () => {
-        const token = takeToken();
+        const token = tokenInUrl();
         if (token) attempt(token);
     });
 }

@@ -346,6 +346,40 @@ internal sealed class PageTests
     }
 
     [Test]
+    public async Task A_reload_during_sign_in_does_not_lose_the_token()
+    {
+        var address = (await _daemon.SwarmnetAsync("ui", "--no-open")).Succeeded();
+        var page = await _browser!.OpenAsync("about:blank");
+        var held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        // The first sign-in request is never answered.
+        await page.RouteAsync("**/session", route => held.TrySetResult() ? Task.CompletedTask : route.ContinueAsync());
+        await page.GotoAsync(address);
+        await held.Task.WaitAsync(TimeSpan.FromMinutes(1));
+
+        await page.ReloadAsync();
+
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "host1" })).ToBeVisibleAsync();
+        Assert.That(page.Url, Does.Not.Contain("token"));
+    }
+
+    [Test]
+    public async Task An_open_page_retries_a_new_token_after_a_failed_request()
+    {
+        var page = await OpenAsync("nodes");
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "host1" })).ToBeVisibleAsync();
+        var address = new Uri((await _daemon.SwarmnetAsync("ui", "--no-open", "--read-only")).Succeeded());
+        var attempts = 0;
+        await page.RouteAsync("**/session", route => route.Request.Method == "POST" && ++attempts == 1
+            ? route.AbortAsync()
+            : route.ContinueAsync());
+
+        await page.GotoAsync(page.Url + address.Fragment);
+
+        await Expect(page.GetByText("read-only", new() { Exact = true })).ToBeVisibleAsync();
+        Assert.That(page.Url, Does.EndWith("/nodes"));
+    }
+
+    [Test]
     public async Task The_map_is_filtered_and_walked_through_with_the_keyboard()
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 2, "sleep", "6000"));
