@@ -90,6 +90,30 @@ internal sealed class GatewayLabTests
     }
 
     [Test]
+    public async Task A_caller_reuses_the_source_port_of_a_connection_that_the_proxy_has_closed(
+        [Values("ahostsv4", "ahostsv6")] string family)
+    {
+        var caller = await TaskOfAsync("shop");
+        var addresses = await Task.WhenAll(Services.Select(
+            async service => IPAddress.Parse((await Cluster.LookUpAsync(caller, service, family)).Single())));
+        EndPoint source = new IPEndPoint(family == "ahostsv4" ? IPAddress.Any : IPAddress.IPv6Any, 0);
+        using var limit = new CancellationTokenSource(Eventually.Patience);
+        for (var call = 0; call < 8; call++)
+        {
+            using var socket = caller.Network().Tcp(source.AddressFamily);
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            socket.Bind(source);
+            source = socket.LocalEndPoint!;
+            await socket.ConnectAsync(addresses[call % addresses.Length], HttpBackend.Port, limit.Token);
+
+            // With HTTP/1.0 the proxy closes first, so its end stays in TIME_WAIT.
+            await socket.SendAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray(), limit.Token);
+            using var reader = new StreamReader(new NetworkStream(socket));
+            Assert.That(await reader.ReadToEndAsync(limit.Token), Does.Contain("x-swarmnet-caller"));
+        }
+    }
+
+    [Test]
     public async Task The_proxy_is_unprivileged_and_its_listeners_are_not_reachable_directly()
     {
         var status = await File.ReadAllTextAsync($"/proc/{_gateway.Proxies(DockerHost)[0]}/status");
@@ -152,6 +176,7 @@ internal sealed class GatewayLabTests
     {
         await WaitForOneProxyEachAsync();
         var (caller, address) = (await TaskOfAsync("shop"), await VipAsync("store"));
+        string[] addresses = [address, (await Cluster.LookUpAsync(caller, "store", "ahostsv6")).Single()];
         var helper = _gateway.NetworkHelper(DockerHost);
         await Cluster.Daemon(DockerHost).Kill9Async();
         Programs.Kill(helper, "STOP");
@@ -160,7 +185,8 @@ internal sealed class GatewayLabTests
             Programs.Kill(_gateway.Proxies(DockerHost).Single());
             await Eventually.Get(
                 "a closed port", () => Lab.Client.ConnectErrorAsync(Lab.Address(DockerHost), 80), error => error == SocketError.ConnectionRefused);
-            Assert.That((await caller.Network().EchoAsync(address, "http://store:8080/")).Peer, Is.EqualTo(caller.AddressesOn("app")[0]));
+            foreach (var (destination, source) in addresses.Zip(caller.AddressesOn("app")))
+                Assert.That((await caller.Network().EchoAsync(destination, "http://store:8080/")).Peer, Is.EqualTo(source));
 
             var start = TimeProvider.System.GetTimestamp();
             Programs.Kill(helper, "CONT");

@@ -38,11 +38,13 @@ public sealed class ProxyConfigsTests
     public void A_mesh_rule_exists_only_once_the_proxy_knows_the_port()
     {
         var desired = DesiredOf(Mesh, TaskOf("web", 5, node: 1));
-        var known = new MeshDiversion([new MeshTarget("10.0.1.2", 8080)], HasTproxy: true);
+        var known = new MeshDiversion([new MeshTarget("10.0.1.2", 8080)], HasSocketMatch: true);
         Assert.That(Rules(MeshDiversion.None), Is.EqualTo("dnat ip to 10.0.1.5\ndrop"));
         Assert.That(Rules(known), Is.EqualTo(
-            "tcp dport 8080 tproxy ip to 169.254.77.2:8003 dnat ip to 169.254.77.2:8003\ndnat ip to 10.0.1.5\ndrop"));
-        Assert.That(Rules(known with { HasTproxy = false }), Does.StartWith("tcp dport 8080 dnat ip to 169.254.77.2:8003\n"));
+            "tcp dport 8080 ip daddr set 169.254.77.2 tcp dport set 8003 socket transparent 1 dnat ip to 169.254.77.2:8003\n"
+            + "ip daddr 169.254.77.2 tcp dport 8003 ip daddr set ct original ip daddr tcp dport set 8080\n"
+            + "dnat ip to 10.0.1.5\ndrop"));
+        Assert.That(Rules(known with { HasSocketMatch = false }), Does.StartWith("tcp dport 8080 dnat ip to 169.254.77.2:8003\n"));
 
         string Rules(MeshDiversion mesh) => RouterState.Of(desired.View, desired.Networks, [], hasIpv6: true, mesh).Chains["vip_10.0.1.2"];
     }

@@ -37,7 +37,7 @@ internal static class ProxyConfigs
 
     /// <summary>What a proxy with this configuration can serve.</summary>
     internal static MeshDiversion DiversionOf(ProxyConfig config) =>
-        new([.. MeshTargets(config.Services)], HasTproxy: false)
+        new([.. MeshTargets(config.Services)], HasSocketMatch: false)
         {
             Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
         };

@@ -25,8 +25,8 @@ internal sealed partial class ProxyKeeper(
     private readonly ProxyControl _control = new(settings.ProxyDirectory, time);
     private readonly SemaphoreSlim _turn = new(1);
 
-    private readonly TproxyProbe _tproxy =
-        new(ct => ProxyRules.ProbeTproxyAsync(programs, settings.HasIpv6, ct), time, logger);
+    private readonly SocketMatchProbe _socketMatch =
+        new(ct => ProxyRules.ProbeSocketMatchAsync(programs, settings.HasIpv6, ct), time, logger);
 
     private NetworkWishes? _desired;
     private ProxyConfig _config = new();
@@ -201,8 +201,8 @@ internal sealed partial class ProxyKeeper(
     private async Task DivertAsync(ProxyConfig config, CancellationToken ct)
     {
         var mesh = ProxyConfigs.DiversionOf(config);
-        mesh = mesh with { HasTproxy = !mesh.Targets.IsEmpty && await _tproxy.IsSupportedAsync(ct) };
-        if (_mesh.HasFailed || mesh.HasTproxy != _mesh.HasTproxy || !mesh.Targets.SetEquals(_mesh.Targets)
+        mesh = mesh with { HasSocketMatch = !mesh.Targets.IsEmpty && await _socketMatch.IsSupportedAsync(ct) };
+        if (_mesh.HasFailed || mesh.HasSocketMatch != _mesh.HasSocketMatch || !mesh.Targets.SetEquals(_mesh.Targets)
             || !mesh.Callers.SetEquals(_mesh.Callers))
             _mesh = mesh;
     }

@@ -9,10 +9,10 @@ internal readonly record struct MeshTarget(string Address, int Port);
 
 /// <summary>The mesh connections that the router may send to the proxy.</summary>
 /// <param name="Targets">those that the proxy already knows</param>
-/// <param name="HasTproxy">the kernel can skip the proxy while it does not listen</param>
-internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool HasTproxy)
+/// <param name="HasSocketMatch">the kernel can skip the proxy while it does not listen</param>
+internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool HasSocketMatch)
 {
-    internal static MeshDiversion None { get; } = new([], HasTproxy: false);
+    internal static MeshDiversion None { get; } = new([], HasSocketMatch: false);
 
     /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
     internal bool HasFailed { get; init; }
@@ -50,20 +50,32 @@ internal static class ProxyRules
     }
 
     /// <summary>
-    /// <c>tproxy</c> matches only while a transparent socket listens. Without a proxy, a connection therefore reaches
-    /// the chain's next rule, and the kernel balances it.
+    /// <c>socket</c> looks up the packet's destination, so the first rule sets it to the listener. Without a proxy, the
+    /// second rule restores it, and the chain's next rule balances the connection.
     /// </summary>
+    /// <remarks>
+    /// <c>tproxy</c> is no substitute. It hands the SYN to the listener even if an earlier connection from the same
+    /// port is in TIME_WAIT. That socket then gets the rest of the handshake, and the new connection hangs.
+    /// </remarks>
     /// <param name="ip"><c>ip</c> or <c>ip6</c></param>
-    internal static string Mesh(int port, string ip, bool hasTproxy) =>
-        $"tcp dport {port} {(hasTproxy ? $"tproxy {To(ip, MeshPort)} " : "")}dnat {To(ip, MeshPort)}\n";
+    internal static string Mesh(int port, string ip, bool hasSocketMatch)
+    {
+        var router = ip == "ip" ? $"{OverlayAddresses.Router4}" : $"{OverlayAddresses.Router6}";
+        var divert = $"dnat {To(ip, MeshPort)}\n";
+        return hasSocketMatch
+            ? $"tcp dport {port} {ip} daddr set {router} tcp dport set {MeshPort} socket transparent 1 {divert}"
+                + $"{ip} daddr {router} tcp dport {MeshPort} "
+                + $"{ip} daddr set ct original {ip} daddr tcp dport set {port}\n"
+            : $"tcp dport {port} {divert}";
+    }
 
     /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
     /// <exception cref="NetworkException">the kernel refuses them</exception>
-    internal static Task ProbeTproxyAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct) =>
+    internal static Task ProbeSocketMatchAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct) =>
         programs.RunAsync("", Probe, $$"""
             table inet probe {
               chain balance { type nat hook prerouting priority dstnat;
-                {{Mesh(80, "ip", hasTproxy: true)}}{{(hasIpv6 ? Mesh(80, "ip6", hasTproxy: true) : "")}}
+                {{Mesh(80, "ip", hasSocketMatch: true)}}{{(hasIpv6 ? Mesh(80, "ip6", hasSocketMatch: true) : "")}}
               }
             }
 

@@ -30,7 +30,7 @@ internal static class NameChain
             var plain = Array.FindAll(tasks, task => !meshed[port].Contains(task.Service.Id));
             if (meshed.Contains(port) && (plain.Length == 0 || plain.Length < tasks.Length))
                 rules.Append(ShareOf(port, tasks.Length - plain.Length))
-                    .Append(ProxyRules.Mesh(port.Port, ip, mesh.HasTproxy));
+                    .Append(ProxyRules.Mesh(port.Port, ip, mesh.HasSocketMatch));
 
             // Tasks in the mesh get direct connections only while the proxy is down.
             var direct = plain.Length > 0 ? plain : tasks;

@@ -142,7 +142,7 @@ internal sealed record RouterState(
                 var own = targets.Where(target => Family(target) == family).Select(target => $"{target}").ToArray();
                 var diverted = string.Concat((service.Http?.MeshPorts ?? [])
                     .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
-                    .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasTproxy)));
+                    .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasSocketMatch)));
                 Chains[chain] = own.Length == 0 ? diverted : diverted + Dnat("", Protocol(address), service.BySource
                     ? Rotation.BySource(own, Protocol(address))
                     : Rotation.InTurn(own, $"{self} {chain}"));

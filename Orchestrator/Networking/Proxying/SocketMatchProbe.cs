@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Networking.Proxying;
 
-/// <summary>Whether the kernel accepts <c>tproxy</c> rules. A failure may be transient, so it is retried.</summary>
+/// <summary>Whether the kernel accepts <c>socket</c> rules. A failure may be transient, so it is retried.</summary>
 /// <param name="probe">throws a <see cref="NetworkException"/> if the rules are refused</param>
-internal sealed partial class TproxyProbe(Func<CancellationToken, Task> probe, TimeProvider time, ILogger logger)
+internal sealed partial class SocketMatchProbe(Func<CancellationToken, Task> probe, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
 
@@ -31,6 +31,6 @@ internal sealed partial class TproxyProbe(Func<CancellationToken, Task> probe, T
     }
 
     [LoggerMessage(LogLevel.Warning,
-        "Cannot use the kernel module nft_tproxy, so mesh connections are refused while the proxy restarts: {Reason}")]
+        "Cannot use the kernel module nft_socket, so mesh connections are refused while the proxy restarts: {Reason}")]
     private static partial void Unsupported(ILogger logger, string reason);
 }

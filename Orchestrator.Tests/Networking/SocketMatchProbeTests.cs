@@ -5,13 +5,13 @@ using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Networking;
 
-public sealed class TproxyProbeTests
+public sealed class SocketMatchProbeTests
 {
     [Test]
     public async Task A_failure_is_logged_once_and_retried_every_minute_until_it_succeeds()
     {
         var (time, log, runs) = (new FakeTimeProvider(), new ProbeLog(), 0);
-        var probe = new TproxyProbe(_ => ++runs < 3 ? throw new NetworkException("nft: out of memory") : Task.CompletedTask, time, log);
+        var probe = new SocketMatchProbe(_ => ++runs < 3 ? throw new NetworkException("nft: out of memory") : Task.CompletedTask, time, log);
         foreach (var (seconds, isSupported, count) in new[] { (0, false, 1), (59, false, 1), (1, false, 2), (60, true, 3), (600, true, 3) })
         {
             time.Advance(TimeSpan.FromSeconds(seconds));
