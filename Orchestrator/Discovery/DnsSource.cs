@@ -59,7 +59,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
     /// <summary>Priorities and weights are ignored, because all targets are tried at once.</summary>
     private async Task<DiscoveredAddresses> TargetsAsync(CancellationToken ct)
     {
-        var lookup = _server ?? new DnsLookup(HostServers(), time);
+        var lookup = _server ?? new DnsLookup(DnsServers.ReadFile("/etc/resolv.conf"), time);
         var records = await lookup.QueryAsync(settings.Location, DnsRecordType.Srv, ct);
         var targets = records.Select(record => AddressList.Normalize(record.Host, record.Port)).ToArray();
         return new DiscoveredAddresses(
@@ -67,19 +67,6 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
             targets.Any(target => target is null)
                 ? "each SRV record needs a port, and a host name instead of an IP address as its target"
                 : "");
-    }
-
-    private static ImmutableArray<IPEndPoint> HostServers()
-    {
-        try
-        {
-            using var file = File.OpenRead("/etc/resolv.conf");
-            return DnsServers.Read(file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return DnsServers.Default; // as in the C library
-        }
     }
 
     private async Task<DiscoveredAddresses> TryResolveAsync(string target, CancellationToken ct)

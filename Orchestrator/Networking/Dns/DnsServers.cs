@@ -17,6 +17,20 @@ internal static class DnsServers
     internal static ImmutableArray<IPEndPoint> Read(Stream file) =>
         Parse(HostDns.ReadResolver(file).Nameservers) is { IsEmpty: false } servers ? servers : Default;
 
+    /// <summary>An unreadable file gives <see cref="Default"/>, as in the C library.</summary>
+    internal static ImmutableArray<IPEndPoint> ReadFile(string path)
+    {
+        try
+        {
+            using var file = File.OpenRead(path);
+            return Read(file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return Default;
+        }
+    }
+
     internal static ImmutableArray<IPEndPoint> Parse(IEnumerable<string> addresses) =>
     [
         .. addresses.Select(text => IPAddress.TryParse(text, out var server) ? new IPEndPoint(server, Port) : null)
@@ -27,17 +41,9 @@ internal static class DnsServers
     /// <param name="path">of the host's resolv.conf; a host without one has none</param>
     internal static string Elements(string path)
     {
-        const string None = "flush set inet sn names4\n";
-        try
-        {
-            using var file = File.OpenRead(path);
-            var servers = Read(file).Select(server => server.Address)
-                .Where(server => server.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(server));
-            return None + string.Concat(servers.Select(server => $"add element inet sn names4 {{ {server} }}\n"));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return None;
-        }
+        var servers = ReadFile(path).Select(server => server.Address)
+            .Where(server => server.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(server));
+        return "flush set inet sn names4\n"
+            + string.Concat(servers.Select(server => $"add element inet sn names4 {{ {server} }}\n"));
     }
 }
