@@ -198,6 +198,17 @@ internal sealed class OverlayTests(string runtime)
     }
 
     [Test]
+    public async Task A_task_reaches_a_published_port_from_a_network_that_only_its_own_host_is_on()
+    {
+        await NetworkAsync("solo");
+        await _cluster.CreateWebAsync("loner", "--network", "solo", "--constraint", "node.hostname==host1");
+        var loner = (await _cluster.Api.WaitRunningAsync("loner", 1))[0];
+        for (var host = 1; host <= 3; host++)
+            Assert.That(await loner.Network().AskAsync(Lab.Address(host), 8605),
+                Does.StartWith("alone.").And.Contains(loner.AddressesOn("solo")[0]), $"host{host}");
+    }
+
+    [Test]
     public async Task Tasks_of_an_internal_network_reach_each_other_and_are_published()
     {
         Assert.That((await Lab.InTaskAsync(One("inner").Pid, "curl", "-sSm4", "http://every/")).Succeeded(), Does.StartWith("every."));

@@ -89,7 +89,8 @@ internal sealed class ClientFlowsTests(string family, string client, string entr
     [Test]
     public async Task A_connection_to_an_outside_server_with_an_address_of_a_cluster_subnet_is_kept()
     {
-        await InsertTcpAsync(1, former, "ESTABLISHED", $"--mark {RouterRules.OutboundMark}");
+        await ConntrackAsync($"-I -t 600 -s {client} -d {former} -p tcp --sport 1 --dport 80 --state ESTABLISHED "
+            + $"--mark {RouterRules.OutboundMark}");
 
         await EndAsync(leaving: [], Former.Contains, redirected: []);
 

@@ -40,6 +40,12 @@ internal sealed class RouterLab : IAsyncDisposable
 
     internal Dictionary<string, RoutedName> Names { get; } = [];
 
+    /// <summary>Services whose tasks are sent only to their own host, as if no other host were on their networks.</summary>
+    internal HashSet<string> LocalServices { get; } = [];
+
+    /// <summary>The nodes' cluster addresses are their IPv6 addresses.</summary>
+    internal bool UsesIpv6 { get; set; }
+
     /// <summary>A shell command that runs in each new task's namespace before the task joins its networks.</summary>
     internal string? TaskSetup { get; set; }
 
@@ -99,14 +105,21 @@ internal sealed class RouterLab : IAsyncDisposable
         [
             .. Hosts.Select(each => new RoutedNode
             {
-                Number = each.Number, Address = each.Address, PublicKey = each.Network.Description.PublicKey,
+                Number = each.Number, Address = AddressOf(each), PublicKey = each.Network.Description.PublicKey,
             }),
         ],
         Networks = [.. Networks.Values],
         Services = [.. Services.Values],
         Names = [.. Names.Values],
-        Tasks = [.. _tasks.Select(task => task.Row)],
+        Tasks =
+        [
+            .. _tasks.Select(task => task.Row)
+                .Where(row => row.Node == host.Number || !LocalServices.Contains(row.Service.Value)),
+        ],
     };
+
+    /// <returns>the node's cluster address</returns>
+    internal string AddressOf(LabHost host) => UsesIpv6 ? host.Address6 : host.Address;
 
     internal void AddNetwork(int number, string name, bool isInternal = false, bool isIngress = false) =>
         Networks[name] = new RoutedNetwork

@@ -34,7 +34,10 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimePr
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
         // An outside server may have an address from the subnet of a network that its client is not on.
-        var flows = Array.FindAll(await _table.ListAsync(family, ct), flow => flow.Mark != RouterRules.OutboundMark);
+        // A task's call to a published port has the same mark, but its destination is translated.
+        var flows = Array.FindAll(
+            await _table.ListAsync(family, ct),
+            flow => flow.Mark != RouterRules.OutboundMark || !flow.Server.Equals(flow.Destination));
 
         // An unanswered connection counts too: its handshake may complete at any moment.
         var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination)

@@ -47,6 +47,9 @@ internal static class OverlayAddresses
     /// <summary>Source of what it passes on for clients from outside.</summary>
     internal static string ClientMac(int node) => $"02:73:6e:80:{node >> 8:x2}:{node & 255:x2}";
 
+    /// <summary>Source of its tasks' calls to published ports. Older routers accept it but set no mark.</summary>
+    internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
+
     /// <summary>All nodes' <see cref="Hop4"/> have this much in common.</summary>
     internal const int HopPrefix = 18;
 

@@ -11,7 +11,11 @@ namespace Orchestrator.Networking.Routing;
 /// <para>Marks of a connection: 1 to 0xffff the node that a client came through, 0x10000 a client that came in here,
 /// 0x40000 what a task has outside, 0 all else. Marks of a packet: 0x10000 from a client here, 0x20000 to go up to the
 /// host, 1 to 0xffff to go back to that node. So an answer finds its way whatever address the client has.</para>
-/// <para>What would go up to the host and has no such mark is for an address that nobody has: of a task that is gone,
+/// <para>A task may call a published port at a node's cluster address, although the called task's node has no route to
+/// it. The packet mark 0x80000 gives such a call the source <see cref="OverlayAddresses.CallerMac"/>. The receiving
+/// router marks the connection with 0x80000 plus the node's number, and sends replies to that node. The packet mark is
+/// cleared before encapsulation, because the host's routing rules, such as Tailscale's, may match it.</para>
+/// <para>What would go up to the host without the mark 0x20000 is for an address that nobody has: of a former task,
 /// or a virtual one without tasks. It is refused at once, and established connections end. The chain <c>stray</c>
 /// does the same for the proxy's connections. The proxy's listeners accept only what a rule has translated.</para>
 /// <para>A node whose daemon has been away for long sends clients from outside to tasks that are gone: the node that
@@ -25,8 +29,11 @@ namespace Orchestrator.Networking.Routing;
 /// </remarks>
 internal static class RouterRules
 {
-    /// <summary>The mark of a connection from a task to a server outside the cluster's networks.</summary>
+    /// <summary>The mark of a connection from a task to an address outside the task's networks.</summary>
     internal const uint OutboundMark = 0x40000;
+
+    /// <summary>Plus a node's number: the mark of a connection from a task of that node to a published port.</summary>
+    internal const int CallerMark = 0x80000;
 
     /// <summary>Sets and maps of which <see cref="RouterState"/> says all that is in them.</summary>
     internal static readonly ImmutableArray<RuleSet> Sets =
@@ -78,6 +85,7 @@ internal static class RouterRules
             ct mark 0x10000 ct direction reply meta mark set 0x20000
             ct mark 0x40000 ct direction original meta mark set 0x20000
             ct mark 0x1-0xffff ct direction reply meta mark set ct mark
+            ct mark 0x80001-0x8ffff ct direction reply meta mark set ct mark & 0xffff
             ct state established,related accept
             iifname "t*" jump task
           }
@@ -93,6 +101,7 @@ internal static class RouterRules
           chain answer { type route hook output priority mangle;
             ct mark 0x10000 ct direction reply meta mark set 0x20000
             ct mark 0x1-0xffff ct direction reply meta mark set ct mark
+            ct mark 0x80001-0x8ffff ct direction reply meta mark set ct mark & 0xffff
           }
           chain balance { type nat hook prerouting priority dstnat;
             iifname "t*" fib daddr type local meta l4proto { tcp, udp } th dport { 53, 5311 } \
@@ -111,7 +120,7 @@ internal static class RouterRules
             iifname "up0" ip6 daddr fd77::2 meta l4proto . th dport vmap @pub
           }
           chain home { type filter hook prerouting priority -50;
-            iifname "t*" ct direction original ct status dnat meta mark 0x20000 meta mark set 0
+            iifname "t*" ct direction original ct status dnat meta mark 0x20000 meta mark set 0x80000
           }
           chain gone { type filter hook forward priority filter;
             oifname "up0" meta mark != 0x20000 jump refuse
@@ -149,6 +158,7 @@ internal static class RouterRules
             table netdev sn {
               chain out { type filter hook egress device "vx0" priority 0;
                 meta mark 0x10000 ether saddr set {{OverlayAddresses.ClientMac(self)}}
+                meta mark 0x80000 ether saddr set {{OverlayAddresses.CallerMac(self)}} meta mark set 0
                 ether daddr {{OverlayAddresses.AnyMac}} ether daddr set meta mark map @mac_of
               }
             }

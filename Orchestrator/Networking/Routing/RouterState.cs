@@ -89,6 +89,8 @@ internal sealed record RouterState(
             return;
         var (number, mac) = (node.Number, OverlayAddresses.Mac(node.Number));
         Elements.Add(new RuleElement("inet sn node_of", OverlayAddresses.ClientMac(number), $"{number}"));
+        Elements.Add(new RuleElement(
+            "inet sn node_of", OverlayAddresses.CallerMac(number), $"{RouterRules.CallerMark + number}"));
         Elements.Add(new RuleElement("netdev sn mac_of", $"{number}", mac));
         foreach (var hop in new[] { OverlayAddresses.Hop4(number), OverlayAddresses.Hop6(number) })
             Links[$"neigh {hop}"] = new LinkEntry(
