@@ -1,0 +1,16 @@
+namespace Orchestrator.Model.Words;
+
+/// <summary>What to do about unavailable data. Commands that keep the data come before those that lose it.</summary>
+public static class VolumeAdvice
+{
+    /// <summary>For a volume that was deleted, or whose node is down or was removed.</summary>
+    /// <param name="arguments">the volume's name, with the namespace flag</param>
+    public static string Lost(string arguments) =>
+        $"restore a backup: swarmnet volume restore {arguments}; or {StartEmpty(arguments)}";
+
+    /// <inheritdoc cref="Lost"/>
+    public static string NodeDown(string arguments) => $"bring the node back; or {Lost(arguments)}";
+
+    public static string StartEmpty(string arguments) =>
+        $"start with an empty volume: swarmnet volume reset {arguments}";
+}
