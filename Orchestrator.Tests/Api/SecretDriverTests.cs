@@ -1,6 +1,7 @@
 using Orchestrator.Api;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
 using Orchestrator.Tests.Api.Domains;
 using Orchestrator.Tests.Builders;
@@ -73,7 +74,7 @@ internal sealed class SecretDriverTests : RouteFixture
         foreach (var flag in (string[])["--domain-basic-auth", "--domain-certificate"])
             Assert.That(await RefusalAsync(Create("web", $"--domain a.test {flag} db")), Does.Contain("only to tasks"));
         Assert.That(() => RepositorySecrets.Resolve(Host.State, "", new BackupRepository { Location = "/backups", PasswordSecret = "db" }),
-            Throws.TypeOf<ApiException>().With.Message.Contains("only to tasks"));
+            Throws.TypeOf<BackupRunException>().With.Message.Contains("only to tasks"));
 
         await CreateSecretAsync("users", Passwords);
         await SucceedAsync(Create("web", "--domain a.test --domain-basic-auth users"));

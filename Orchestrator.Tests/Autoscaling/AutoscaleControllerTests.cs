@@ -2,6 +2,7 @@ using Orchestrator.Api.Quotas;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
+using Orchestrator.Orchestration.Quotas;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Utilization;

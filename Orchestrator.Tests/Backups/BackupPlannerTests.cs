@@ -1,6 +1,7 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
 using Orchestrator.Tests.Volumes;
 

@@ -5,6 +5,8 @@ using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Agents.Backups;
 using Orchestrator.Api;
 using Orchestrator.Api.VolumeBackups;
+using Orchestrator.Leader;
+using Orchestrator.Leader.Backups;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 using Orchestrator.Serialization;

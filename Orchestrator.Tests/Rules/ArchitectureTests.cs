@@ -9,7 +9,7 @@ public sealed class ArchitectureTests
     [
         "Infrastructure", "Configuration", "Agents", "Allocation", "Api", "Certificates", "Consensus", "Dispatching", "Hooks", "Managers", "Model",
         "Networking", "Orchestration", "Primitives", "Registries", "Runtime", "Security", "Serialization", "Store",
-        "Utilization", "Histories", "Plugins", "Discovery",
+        "Utilization", "Histories", "Plugins", "Discovery", "Leader",
     ];
 
     private static readonly Dictionary<string, string[]> MayUse = new()
@@ -22,7 +22,8 @@ public sealed class ArchitectureTests
         ["Utilization"] = ["Store", "Model", "Serialization", "Primitives"],
         ["Scheduling"] = ["Utilization", "Allocation", "Store", "Model", "Registries", "Primitives"],
         ["Allocation"] = ["Store", "Model", "Primitives"],
-        ["Orchestration"] = ["Utilization", "Scheduling", "Allocation", "Store", "Model", "Registries", "Serialization", "Primitives"],
+        ["Orchestration"] = ["Utilization", "Scheduling", "Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
+        ["Leader"] = ["Orchestration", "Utilization", "Allocation", "Store", "Model", "Registries", "Security", "Serialization", "Primitives"],
         ["Runtime"] = ["Model", "Registries", "Primitives"],
         ["Networking"] = ["Model", "Serialization", "Primitives"],
         ["Proxy"] = ["Model", "Serialization", "Primitives"],
@@ -39,7 +40,7 @@ public sealed class ArchitectureTests
         ["Api"] =
         [
             "Store", "Model", "Registries", "Consensus", "Security", "Orchestration", "Scheduling", "Allocation", "Serialization",
-            "Primitives", "Utilization", "Plugins",
+            "Primitives", "Utilization", "Plugins", "Leader",
         ],
         ["Configuration"] = ["Api", "Cli", "Consensus", "Discovery", "Model", "Registries", "Primitives"],
         ["Infrastructure"] = ["Configuration", "Api", "Plugins", "Model", "Security", "Primitives"],

@@ -1,4 +1,6 @@
 using System.Text.RegularExpressions;
+using Orchestrator.Leader.Backups;
+using Orchestrator.Orchestration.Moves;
 
 namespace Orchestrator.Tests.Rules;
 
@@ -23,9 +25,6 @@ public sealed class NamespaceScopeTests
         ["Networks/NetworkWrites.cs"] = "checks whether other namespaces use a network, and names none",
         ["Services/ServiceWrites.cs"] = "plans against all tasks, and reports the caller's service",
         ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
-        ["VolumeBackups/BackupLoop.cs"] = "the leader's loop, which serves no request",
-        ["VolumeBackups/BackupWorker.cs"] = "part of the leader's loop",
-        ["Volumes/Moves/MoveGroup.cs"] = "tries a move against all tasks, and reports only the volume's own",
         ["Volumes/VolumeEndpoints.cs"] = "lists a drain's moves of all namespaces only for callers who may drain",
         ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
     };

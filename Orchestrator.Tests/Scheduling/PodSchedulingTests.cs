@@ -3,6 +3,7 @@ using Orchestrator.Api.Images;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
+using Orchestrator.Orchestration.Images;
 using Orchestrator.Registries;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;

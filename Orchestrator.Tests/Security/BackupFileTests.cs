@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 

@@ -1,5 +1,6 @@
 using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Moves;
 using Orchestrator.Store;
 
 namespace Orchestrator.Tests.Volumes;
@@ -22,7 +23,7 @@ internal sealed class MovingCluster
 
     public Dictionary<string, TransferStatus> Transfers { get; } = [];
 
-    public VolumeMove Move => MoveRequests.AllIn(State).MaxBy(move => (!move.IsOver, move.Meta.Version))!;
+    public VolumeMove Move => MoveRecords.AllIn(State).MaxBy(move => (!move.IsOver, move.Meta.Version))!;
 
     public void Start(string volume, string target, string? source = null) => Cluster.Plane.Apply(
     [
@@ -40,7 +41,7 @@ internal sealed class MovingCluster
     public void Decide(bool isConfirmed = true, bool isApplied = true)
     {
         var plane = Cluster.Plane;
-        foreach (var id in MoveRequests.AllIn(State).Select(move => move.Id))
+        foreach (var id in MoveRecords.AllIn(State).Select(move => move.Id))
         {
             var move = State.All(StoredKinds.VolumeMoves)[id];
             var (changes, command) = new MoveStep(State, move, Transfers.GetValueOrDefault(id), plane.Now).Decide();
@@ -61,7 +62,7 @@ internal sealed class MovingCluster
         foreach (var (id, transfer) in Transfers.ToArray())
         {
             var move = State.All(StoredKinds.VolumeMoves)[id];
-            foreach (var copy in transfer.IsStarted ? MoveRequests.CopiesOn(State, move, move.Target) : [])
+            foreach (var copy in transfer.IsStarted ? MoveRecords.CopiesOn(State, move, move.Target) : [])
                 Cluster.AddToEngine(copy.NodeId.Value, copy.EngineName, copy.Id);
             Transfers[id] = transfer with { IsBusy = false };
         }
@@ -73,7 +74,7 @@ internal sealed class MovingCluster
         for (var round = 0; round < 60; round++)
         {
             Decide();
-            if (until is not null && MoveRequests.AllIn(State).Any(move => move.Phase == until))
+            if (until is not null && MoveRecords.AllIn(State).Any(move => move.Phase == until))
                 return;
             CompleteSteps();
             Cluster.Run(rounds: 2);

@@ -4,6 +4,7 @@ using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Cli.Commands.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
+using Orchestrator.Orchestration.Moves;
 using Orchestrator.Scheduling.Explaining;
 using Orchestrator.Store;
 using static Orchestrator.Tests.Volumes.VolumeCluster;
@@ -289,7 +290,7 @@ public sealed class VolumeMoveTests
             Cluster.Plane.SetNodeState($"{node}", state);
         _moves.Drain("a");
         _moves.Decide();
-        Assert.That(MoveRequests.AllIn(Cluster.State), Is.Empty);
+        Assert.That(MoveRecords.AllIn(Cluster.State), Is.Empty);
         Cluster.Plane.Advance(TimeSpan.FromMinutes(11));
         _moves.Decide();
         Assert.That(_moves.Move.Phase, Is.EqualTo(VolumeMovePhase.Failed));
@@ -413,7 +414,7 @@ public sealed class VolumeMoveTests
         Volume[] CopiesOf(string id, Func<VolumeMove, NodeId?> side)
         {
             var move = Cluster.State.All(StoredKinds.VolumeMoves)[id];
-            return MoveRequests.CopiesOn(Cluster.State, move, side(move));
+            return MoveRecords.CopiesOn(Cluster.State, move, side(move));
         }
 
         void TryStart(string target)

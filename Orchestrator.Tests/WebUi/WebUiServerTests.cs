@@ -8,6 +8,7 @@ using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Hosting;
 using Orchestrator.Infrastructure;
+using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Security;
 using Orchestrator.Serialization;

@@ -1,5 +1,6 @@
 using Orchestrator.Api.Doctor;
 using Orchestrator.Api.Networks;
+using Orchestrator.Leader.Backups;
 using Orchestrator.Model;
 
 namespace Orchestrator.Api;
@@ -128,7 +129,7 @@ public sealed record JoinCommand
 public sealed record RestoreCommand
 {
     /// <summary>Bytes of a backup's content at most.</summary>
-    public const int MostBytes = 1024 * 1024 * 1024;
+    public const int MostBytes = StateBackup.MaxBytes;
 
     /// <summary>A secret: never logged.</summary>
     public required string Passphrase { get; init; }

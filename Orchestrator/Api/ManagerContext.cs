@@ -4,6 +4,7 @@ using Orchestrator.Api.Audit;
 using Orchestrator.Api.Domains;
 using Orchestrator.Api.Logs;
 using Orchestrator.Api.Tasks;
+using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Plugins;
 using Orchestrator.Primitives;

@@ -194,6 +194,9 @@ public enum AgentAbilities
 
     /// <summary>It waits for the values of secrets with a driver; else tasks would get empty files.</summary>
     SecretDrivers = 8388608,
+
+    /// <summary>It enforces the downtime limit of a backup, and records the identity of volume copies.</summary>
+    DataSafety = 16777216,
 }
 
 public enum NodeState

@@ -1,10 +1,10 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Api;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Consensus;
 using Orchestrator.Infrastructure;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
 using Orchestrator.Store;

@@ -1,5 +1,5 @@
-using Orchestrator.Api;
 using Orchestrator.Dispatching.Streams;
+using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Serialization;
 

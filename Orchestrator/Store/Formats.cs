@@ -61,6 +61,9 @@ public static class Formats
     /// <summary>Plugins, secret drivers, and webhooks for NATS and Slack.</summary>
     public const int Plugins = 16;
 
+    /// <summary>The records that version 0.4 added to keep data and availability through operations.</summary>
+    public const int DataSafety = 17;
+
     /// <summary>The lowest format whose readers miss nothing of it.</summary>
     public static int Of(Transaction transaction)
     {

@@ -12,7 +12,7 @@ internal static class StoredKinds
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
     /// its state would diverge. Lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 16;
+    public const int CurrentFormat = 17;
 
     public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
     {

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Api.Traffic;
+using Orchestrator.Leader.Traffic;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Autoscaling;
+using Orchestrator.Leader.Autoscaling;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;

@@ -1,6 +1,6 @@
-using Orchestrator.Api.Services.Privileges;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
+using Orchestrator.Orchestration.Privileges;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Leader.Autoscaling;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Store;
@@ -35,7 +36,7 @@ internal static class AutoscaleRequests
         if (changesCount)
             yield return $"service {spec.Name} is autoscaled, so the requested count of {spec.Mode.Replicas} has no "
                 + $"effect: change min and max in the label {AutoscaleOptions.Policy.Label}, or remove it";
-        if (policy.HasQuery && PrometheusSettings.UrlOf(state.Cluster?.Spec) is null)
+        if (policy.HasQuery && PrometheusUrl.Of(state.Cluster?.Spec) is null)
             yield return "the autoscaling query has no data until an administrator runs swarmnet update "
                 + "--prometheus-url URL";
         if (policy.Targets.FirstOrDefault(one => one is { Metric: AutoscaleMetric.Cpu, IsPercent: false }) is { } cpu

@@ -1,8 +1,9 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Quotas;
+using Orchestrator.Leader.Autoscaling;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Orchestration.Quotas;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 using Orchestrator.Utilization;

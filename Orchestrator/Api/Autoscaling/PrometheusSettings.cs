@@ -1,3 +1,4 @@
+using Orchestrator.Leader.Autoscaling;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 
@@ -15,7 +16,7 @@ internal static class PrometheusSettings
     {
         var url = next.Labels.GetValueOrDefault(PrometheusLabels.Url);
         var isSame = url == current.Labels.GetValueOrDefault(PrometheusLabels.Url);
-        if (url is not null && !isSame && UrlOf(next) is null)
+        if (url is not null && !isSame && PrometheusUrl.Of(next) is null)
             throw ApiException.Bad($"label {PrometheusLabels.Url}: use an http or https URL without credentials or "
                 + "a query, such as http://prometheus.example.com:9090");
         // Credentials belong to one server.
@@ -32,12 +33,4 @@ internal static class PrometheusSettings
             Labels = next.Labels.Remove(PrometheusLabels.Credentials), PrometheusCredentials = credentials,
         };
     }
-
-    /// <returns>null unless a valid URL is set</returns>
-    public static Uri? UrlOf(ClusterSpec? spec) =>
-        spec?.Labels.GetValueOrDefault(PrometheusLabels.Url) is { Length: <= MaxLength } text
-        && Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url)
-        && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
-            ? url
-            : null;
 }

@@ -10,6 +10,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Plugins;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Api.Volumes;
+using Orchestrator.Leader.Backups;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Api.Http;
@@ -76,6 +77,13 @@ internal sealed partial class RequestGate(
     public static ApiException? ToApiError(Exception error) => error switch
     {
         ApiException api => api,
+        BackupRunException backup => backup.Failure switch
+        {
+            BackupFailure.Invalid => ApiException.Bad(error.Message),
+            BackupFailure.Forbidden => ApiException.Forbidden(error.Message),
+            BackupFailure.Conflict => ApiException.Conflict(error.Message),
+            BackupFailure.TooLarge => new(StatusCodes.Status500InternalServerError, error.Message),
+        },
         BadHttpRequestException bad => new(bad.StatusCode, bad.Message),
         ProposalException { Failure: ProposalFailure.TooLarge } =>
             new(StatusCodes.Status413PayloadTooLarge, error.Message),

@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
-using Orchestrator.Api.Contracts;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
 using static Orchestrator.Primitives.Instruments;
 
@@ -19,7 +18,7 @@ internal static class BackupGauges
         Add("swarmnet_backup_overdue", "1 if a scheduled backup is more than an hour late",
             status => status.Overdue ? 1 : 0);
 
-        void Add(string name, string help, Func<BackupStatusDto, long> read) => meter.CreateObservableGauge(
+        void Add(string name, string help, Func<BackupStatus, long> read) => meter.CreateObservableGauge(
             name,
             () =>
             {

@@ -6,6 +6,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Quotas;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

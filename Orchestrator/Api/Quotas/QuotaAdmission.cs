@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Orchestration.Quotas;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Quotas;

@@ -5,9 +5,9 @@ using Orchestrator.Api.Autoscaling;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
-using Orchestrator.Api.Images;
 using Orchestrator.Api.Services.Specs;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Images;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

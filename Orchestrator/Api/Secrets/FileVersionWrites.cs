@@ -65,7 +65,7 @@ internal static class FileVersionWrites
                 return TaskFileWrites.Relabelled(present, wanted.Labels, now);
             }
             if (wanted.Driver is not null)
-                RepositorySecrets.RequireUnused(state, present);
+                PolicySecrets.RequireUnused(state, present);
             if (wanted is Secret secret && DomainSecrets.UsersOf(state, secret).Any()
                 && (DomainSecrets.RotationProblem(state, secret) ?? OwnCertificates.RotationProblem(
                     state, secret with { Id = id }, now)) is { } problem)

@@ -64,7 +64,7 @@ internal static class TaskFileWrites
         manager.UntilAcceptedAsync(state =>
         {
             var file = kind.Find(state, name);
-            RepositorySecrets.RequireUnused(state, file);
+            PolicySecrets.RequireUnused(state, file);
             TaskFile[] all = [.. FileVersions.Of(state, file)];
             string[] users =
             [

@@ -5,9 +5,9 @@ using Orchestrator.Api.Access;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
-using Orchestrator.Api.Services.Privileges;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Orchestration.Privileges;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

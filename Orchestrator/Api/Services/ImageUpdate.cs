@@ -1,8 +1,8 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Images;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Orchestration.Images;
 using Orchestrator.Registries;
 
 namespace Orchestrator.Api.Services;

@@ -2,6 +2,7 @@ using Orchestrator.Api.Access;
 using Orchestrator.Api.Services.Privileges;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
+using Orchestrator.Orchestration.Privileges;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Leader.Traffic;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Serialization;

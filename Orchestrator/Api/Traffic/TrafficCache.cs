@@ -1,3 +1,4 @@
+using Orchestrator.Leader.Traffic;
 using Orchestrator.Model;
 
 namespace Orchestrator.Api.Traffic;

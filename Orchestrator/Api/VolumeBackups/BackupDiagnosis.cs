@@ -1,5 +1,7 @@
 using Orchestrator.Api.Doctor;
+using Orchestrator.Leader.Backups;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.VolumeBackups;

@@ -4,7 +4,9 @@ using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
+using Orchestrator.Leader.Backups;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 

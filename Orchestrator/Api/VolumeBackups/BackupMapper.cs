@@ -1,6 +1,7 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.VolumeBackups;
@@ -20,6 +21,17 @@ internal static class BackupMapper
         BackupPhase.Importing => "importing",
         BackupPhase.Succeeded => BackupRunDto.Succeeded,
         BackupPhase.Failed => BackupRunDto.Failed,
+    };
+
+    public static BackupStatusDto Write(BackupStatus status) => new()
+    {
+        Volume = status.Volume,
+        LastBackup = status.LastBackup,
+        NextBackup = status.NextBackup,
+        Overdue = status.Overdue,
+        Failures = status.Failures,
+        Error = status.Error,
+        Warning = status.Warning,
     };
 
     public static BackupPolicyDto Write(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now)
@@ -54,7 +66,7 @@ internal static class BackupMapper
             MaxDowntime = policy.IsCluster || settings.Consistency != BackupConsistency.Stop
                 ? null
                 : settings.MaxDowntime.Ticks * TimeSpan.NanosecondsPerTick,
-            Status = [.. catalog.StatusOf(policy, now)],
+            Status = [.. catalog.StatusOf(policy, now).Select(Write)],
         };
     }
 

@@ -5,6 +5,7 @@ using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
+using Orchestrator.Orchestration.Backups;
 
 namespace Orchestrator.Api.VolumeBackups;
 

@@ -1,8 +1,9 @@
 using Orchestrator.Api.Backups;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Services.Privileges;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
+using Orchestrator.Orchestration.Privileges;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
@@ -59,7 +60,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
                 + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
         // Also for a kept command, because the editor decides where its output goes.
         var access = settings.Command.IsEmpty ? []
-            : CommandTargets.Authorize(manager, state, volume => BackupPolicy.Matches(name, volume));
+            : CommandAuthorization.Authorize(manager, state, volume => BackupPolicy.Matches(name, volume));
         var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
         var policy = new BackupPolicy
         {

@@ -4,6 +4,7 @@ using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Scheduling;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -48,7 +49,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                     ? writes.Policy.Settings.Repository
                     : writes.Admit(BackupRequests.Repository(dto.Repository)),
                 Command = command,
-                CommandAccess = command.IsEmpty ? [] : CommandTargets.Authorize(manager, state, other => other == name),
+                CommandAccess = command.IsEmpty ? []
+                    : CommandAuthorization.Authorize(manager, state, other => other == name),
                 MaxDowntime = BackupRequests.DefaultDowntime,
             },
         };

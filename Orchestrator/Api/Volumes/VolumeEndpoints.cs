@@ -7,6 +7,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
@@ -99,7 +100,9 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private IEnumerable<ClusterVolumeDto> WithBackups(StateSnapshot state, IEnumerable<ClusterVolumeDto> volumes)
     {
         var (backups, now) = (new BackupCatalog(state), context.Time.GetUtcNow());
-        return volumes.Select(volume => volume with { Backup = backups.StatusOf(state.Scope ?? "", volume.Name, now) });
+        return volumes.Select(volume => backups.StatusOf(state.Scope ?? "", volume.Name, now) is { } status
+            ? volume with { Backup = BackupMapper.Write(status) }
+            : volume);
     }
 
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)

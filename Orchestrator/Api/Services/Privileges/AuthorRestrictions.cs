@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Privileges;
 using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 

@@ -1,6 +1,7 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Moves;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes.Moves;
@@ -42,7 +43,7 @@ internal static class VolumeMoveMapper
         {
             Moves =
             [
-                .. MoveRequests.AllIn(state)
+                .. MoveRecords.AllIn(state)
                     .Where(move => move.Source == node.Id && (!move.IsOver || move.Drain == request))
                     .OrderBy(move => move.Meta.CreatedAt)
                     .Select(move => ToDto(move) with { Volumes = [.. move.Volumes.Select(Qualified)] }),

@@ -1,0 +1,39 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Options;
+using Orchestrator.Store;
+
+namespace Orchestrator.Allocation.Volumes;
+
+/// <summary>The volumes of a state with their users. Use is derived from tasks, so it cannot get stuck.</summary>
+internal sealed class VolumeUsers(StateSnapshot state)
+{
+    private readonly ILookup<(string Name, NodeId? Node), ServiceTask> _tasks = (
+        from service in state.Services.Values
+        where state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
+        from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
+        where VolumeMounts.NeedsVolumes(task)
+        from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
+        select (Name: name, Task: task)).ToLookup(use => (use.Name, use.Task.NodeId), use => use.Task);
+
+    /// <summary>Tasks that use the copy, or wait for it.</summary>
+    public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
+        ? _tasks[(volume.Name, volume.NodeId)].Concat(_tasks[(volume.Name, null)].Where(
+            task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
+                || state.SpecOf(task).Mode.IsPerNode)))
+        : [];
+
+    /// <summary>The node's complete inventory lacks a volume that it once had.</summary>
+    public bool IsMissing(Volume volume) => volume.IsCreated
+        && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
+        && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
+        && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
+
+    /// <summary>A scheduled job needs its volumes between its runs too.</summary>
+    private static IEnumerable<ServiceTask> NextRunOf(Service service) =>
+        ServiceOptions.Schedule.IsSet(service.Spec)
+            ? Enumerable.Range(1, (int)Math.Max(1, service.Spec.Mode.TotalCompletions)).Select(slot => new ServiceTask
+            {
+                Id = default, ServiceId = service.Id, Revision = service.TemplateRevision, Slot = slot,
+            })
+            : [];
+}

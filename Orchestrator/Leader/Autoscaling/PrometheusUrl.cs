@@ -1,0 +1,18 @@
+using Orchestrator.Model;
+using Orchestrator.Model.Words;
+
+namespace Orchestrator.Leader.Autoscaling;
+
+/// <summary>The address of the cluster's Prometheus server.</summary>
+internal static class PrometheusUrl
+{
+    private const int MaxLength = 4096;
+
+    /// <returns>null unless a valid URL is set</returns>
+    public static Uri? Of(ClusterSpec? spec) =>
+        spec?.Labels.GetValueOrDefault(PrometheusLabels.Url) is { Length: <= MaxLength } text
+        && Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url)
+        && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
+            ? url
+            : null;
+}
