@@ -1,7 +1,12 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
 namespace Orchestrator.Allocation.Volumes;
+
+/// <param name="Changes">for the same transaction as the draft's changes</param>
+/// <param name="Waiting">why the tasks may not stop yet, in which case the draft is unchanged</param>
+internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting);
 
 /// <summary>
 /// Places, tests and releases <see cref="VolumeHold"/> marks. Every placement updates the copy's row, so a placement
@@ -40,6 +45,32 @@ internal static class VolumeHolds
         }
         return [.. evictions.Values];
     }
+
+    /// <summary>Reserves the copies for an operation, and lets their tasks run. Check <see cref="TextOf"/> first.
+    /// </summary>
+    public static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
+    {
+        foreach (var copy in copies)
+            draft.Put(copy with { Hold = hold with { StopsTasks = false } });
+    }
+
+    /// <summary>
+    /// Holds the copies and stops their users, if the <see cref="AvailabilityGate"/> admits that. The stop does not
+    /// count as a failure. Check <see cref="TextOf"/> and <see cref="JobUsing"/> first.
+    /// </summary>
+    public static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
+        StopPurpose purpose, DateTimeOffset now)
+    {
+        var gate = new AvailabilityGate(state);
+        if (gate.Admit([.. copies.SelectMany(copy => UsersOf(state, copy))], purpose) is { } reason)
+            return new([], reason);
+        return new([.. gate.Conditions(), .. Place(state, draft, copies, hold with { StopsTasks = true }, now)], null);
+    }
+
+    /// <summary>A hold has stopped the task, or the task that it replaces.</summary>
+    public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(state, task)
+        || (task is { Status.State: < TaskState.Running, Restart: { } restart }
+            && state.Task(restart.Replaces) is { } old && HasStopped(state, old));
 
     /// <summary>The copy's node is ready, and has reported the end of every task that used the copy.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) => copy.Hold is { StopsTasks: true }
