@@ -6,6 +6,7 @@ using Orchestrator.Configuration;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Hosting.Systemd;
 using Orchestrator.Infrastructure;
+using Orchestrator.Leader.Containers;
 using Orchestrator.NodeMembership;
 using Orchestrator.Plugins;
 using Orchestrator.Roles;
@@ -81,7 +82,8 @@ internal sealed partial class Daemon(HostContext context)
         loops.Start("role", node.KeepRoleAsync);
         if (node.Status.IsLocked)
             loops.StartOnce("fence", node.FenceWhileLockedAsync);
-        loops.Start("standalone containers", token => StandaloneSync.RunAsync(node.Api, token));
+        loops.Start("standalone containers",
+            token => StandaloneSync.RunAsync(() => StandaloneListing.SyncOfLeader(node.Api), context.Time, token));
         if (node is { Status.NodeId: not null, EngineSocket: not null })
             loops.StartOnce("socket mounts", token => RuntimeFactory.RenewSocketMountsAsync(context, token));
         loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, token));

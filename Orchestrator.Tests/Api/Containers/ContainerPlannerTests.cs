@@ -3,6 +3,7 @@ using Orchestrator.Api;
 using Orchestrator.Api.Containers;
 using Orchestrator.Api.Engines;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Containers;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 
@@ -227,7 +228,7 @@ public sealed class ContainerPlannerTests
     public void Sync_confirms_renames_stops_and_removes_records()
     {
         Run(OnB, "db");
-        Sync(Now + StandaloneSync.ReservationLifetime);
+        Sync(Now + StandaloneRecords.ReservationLifetime);
         Assert.That(_state.Standalones, Has.Count.EqualTo(1), "its manager may still be creating it");
 
         const string Running = """
@@ -237,7 +238,7 @@ public sealed class ContainerPlannerTests
         Sync(Now, Running);
         Assert.That((_state.Standalones["id1"].ContainerId, _state.Standalones["id1"].Name), Is.EqualTo(("f00d", "renamed")));
         Assert.That(_state.UsageOf(new NodeId("b")).IsFree(new HostPort(PortProtocol.Tcp, 32768)), Is.False);
-        Assert.That(StandaloneSync.Decide(_state, new NodeId("b"), [JsonNode.Parse(Running)!], Now), Is.Empty, "nothing is written twice");
+        Assert.That(StandaloneRecords.Decide(_state, new NodeId("b"), StandaloneListing.Read([JsonNode.Parse(Running)!]), Now), Is.Empty, "nothing is written twice");
 
         Sync(Now, Running.Replace("running", "exited"));
         Assert.That(_state.UsageByNode, Is.Empty);
@@ -249,7 +250,7 @@ public sealed class ContainerPlannerTests
     public void Sync_removes_an_abandoned_reservation()
     {
         Run(OnB, "db");
-        Sync(Now + (StandaloneSync.ReservationLifetime * 2));
+        Sync(Now + (StandaloneRecords.ReservationLifetime * 2));
         Assert.That(_state.Standalones, Is.Empty);
     }
 
@@ -257,7 +258,7 @@ public sealed class ContainerPlannerTests
         new(name, JsonNode.Parse($$"""{"Image": "app" {{(fields.Length > 0 ? "," : "")}} {{fields}} }""")!.AsObject());
 
     private void Sync(DateTimeOffset now, params string[] listed) =>
-        Apply([.. StandaloneSync.Decide(_state, new NodeId("b"), [.. listed.Select(json => JsonNode.Parse(json)!)], now)]);
+        Apply([.. StandaloneRecords.Decide(_state, new NodeId("b"), StandaloneListing.Read(listed.Select(json => JsonNode.Parse(json)!)), now)]);
 
     private StandaloneContainer Plan(ContainerRequest request) =>
         new ContainerPlanner(request, _surveys, new Dictionary<NodeId, string>(), new NodeId("a")).Plan(_state, $"id{++_ids}", Now);

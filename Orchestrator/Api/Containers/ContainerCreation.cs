@@ -8,6 +8,8 @@ using Orchestrator.Api.Images;
 using Orchestrator.Api.Placements;
 using Orchestrator.Api.Reviews;
 using Orchestrator.Model;
+using Orchestrator.Orchestration.Containers;
+using Orchestrator.Primitives;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Containers;
@@ -50,8 +52,10 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         ImagePolicy.Require(before, request.Image);
         var surveys = await view.CallAllAsync(
             engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
-        await Task.WhenAll(surveys.Found.Select(survey =>
-            StandaloneSync.ApplyAsync(_manager, before, survey.Engine.Node!.Id, survey.Value.Containers, ct)));
+        var now = _manager.Time.GetUtcNow();
+        var corrections = surveys.Found.SelectMany(survey => StandaloneRecords.Decide(
+            before, survey.Engine.Node!.Id, StandaloneListing.Read(survey.Value.Containers), now));
+        await Task.WhenAll(corrections.Select(change => _manager.ProposeAsync([change], ct)));
         var source = ImageCopies.Newest(surveys.Found.Select(survey => (survey.Engine, survey.Value.Image)))
             ?? throw surveys.NotFound($"No such image: {request.Image}");
         var engine = view.Of(await ReserveAsync(surveys, ct))!;
@@ -109,7 +113,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     {
         while (true)
         {
-            await work.WaitAsync(StandaloneSync.ReservationLifetime / 4, _manager.Time, ct)
+            await work.WaitAsync(StandaloneRecords.ReservationLifetime / 4, _manager.Time, ct)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (work.IsCompleted || ct.IsCancellationRequested)
                 break;
@@ -135,7 +139,16 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     private IEnumerable<UnplacedVolume> UnplacedVolumes(StateSnapshot state) =>
         request.Volumes.Select(name => state.UnplacedVolumes.GetValueOrDefault(name)).OfType<UnplacedVolume>();
 
-    /// <summary>If this fails, <see cref="StandaloneSync"/> confirms or removes the reservation later.</summary>
-    private Task TryChangeAsync(Func<StandaloneContainer, Change> change) => StandaloneSync.IgnoreFailureAsync(
-        _manager.UntilAcceptedAsync(_ => Reservation is { } stored ? [change(stored)] : [], CancellationToken.None));
+    private async Task TryChangeAsync(Func<StandaloneContainer, Change> change)
+    {
+        try
+        {
+            await _manager.UntilAcceptedAsync(
+                _ => Reservation is { } stored ? [change(stored)] : [], CancellationToken.None);
+        }
+        catch (Exception e) when (e is ApiException or ProposalException)
+        {
+            // The leader confirms or removes the reservation later.
+        }
+    }
 }

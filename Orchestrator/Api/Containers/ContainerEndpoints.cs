@@ -120,7 +120,8 @@ internal sealed class ContainerEndpoints(ApiContext context)
     private static Task ChangeAsync(HttpContext http, LocatedContainer container, string target)
     {
         if (container.View.Manager is { } manager)
-            http.Response.OnStarting(() => StandaloneSync.TrySyncAsync(manager, container.Engine, http.RequestAborted));
+            http.Response.OnStarting(
+                () => StandaloneListing.TrySyncAsync(manager, container.Engine, http.RequestAborted));
         return container.Engine.ForwardAsync(http, target);
     }
 
