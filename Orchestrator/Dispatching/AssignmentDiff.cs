@@ -62,23 +62,35 @@ internal static class AssignmentDiff
         {
             var told = ToldOf(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
             var task = tasks.GetValueOrDefault(key);
-            var runsOn = task is { Desired: > TaskState.Complete } && isHeld(task.Id);
+            var runsOn = task is not null && IsToStop(task) && isHeld(task.Id);
+            var hasNews = redetected.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
+                || (task?.Suspension is not null && runsOn != view.Held.Contains(key));
             held = runsOn ? held.Add(key) : held.Remove(key);
             if (task is null && told is not null)
                 removed.Add(new TaskId(key));
-            else if (ToldOf(task, runsOn) is { } desired && (desired != told || redetected.Contains(key)))
+            else if (ToldOf(task, runsOn) is { } desired && (desired != told || hasNews))
             {
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = desired < TaskState.Shutdown
                     && ((isOlderAgent && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions))
                         || (lacksPods && NeedsPods(task!, state.SpecOf(task!), state))
                         || (lacksDrivers && NeedsDrivers(task!, state)));
-                put.Add(assignment with { Desired = mustStop ? TaskState.Shutdown : desired });
+                put.Add(assignment with
+                {
+                    Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = runsOn,
+                });
             }
         }
         return new AssignmentDelta(
             put.ToImmutable(), removed.ToImmutable(), new AssignmentView(tasks, held) { Detection = detection });
     }
+
+    /// <summary>A task whose suspension has begun has no connections left to wait for.</summary>
+    private static bool IsToStop(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
+    {
+        SuspensionPhase.Stopping or SuspensionPhase.Stopped => false,
+        _ => task.Desired > TaskState.Complete || task.Suspension is not null,
+    };
 
     /// <returns>the view's next detection modes, and the tasks whose mode has changed</returns>
     private static (SortedMap<PortDetection> Modes, ImmutableHashSet<string> Changed) DetectionOf(
@@ -176,6 +188,7 @@ internal static class AssignmentDiff
             NodeId = node,
             NodeAddress = state.Node(node)?.Status.Address ?? "",
             Desired = task.Desired,
+            Suspension = task.Suspension,
             Known = task.Status,
             Template = spec.Template with
             {

@@ -84,6 +84,7 @@ internal sealed class RouteChanges
             && before.NodeId == after.NodeId
             && before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
             && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
+            && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
             && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
             && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
             && before.Status.Detected == after.Status.Detected

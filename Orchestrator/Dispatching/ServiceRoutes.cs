@@ -98,7 +98,7 @@ internal sealed record ServiceRoutes
                 Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
                 HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
                     joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-                Serves = Serves(task) && (isLastResort || RouteChanges.IsReached(node)),
+                Serves = isLastResort ? Serves(task) || MayResume(task) : Serves(task) && RouteChanges.IsReached(node),
                 Ports = service is null || service.TemplateRevision == task.Revision
                     ? []
                     : OtherPorts(state.SpecOf(task).Endpoint?.Ports ?? [], service.IngressPorts),
@@ -145,7 +145,15 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>New connections may go to it.</summary>
-    public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete;
+    public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete
+        && (task.Suspension is null || Suspensions.HasResumed(task));
+
+    /// <summary>
+    /// Its node may resume the task while no manager can update the routes. It therefore keeps the traffic that no
+    /// other task could take.
+    /// </summary>
+    public static bool MayResume(ServiceTask task) => task.Suspension is not null && IsWanted(task)
+        && task.Suspension.PhaseIn(task.Status) is not null;
 
     public static bool IsWanted(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
 

@@ -243,6 +243,8 @@ internal static class StatusDecision
     private static TaskStatus Limited(TaskStatus status, int level) => status with
     {
         Notice = level < Formats.Images ? "" : Limited(status.Notice),
+        Suspension = level < Formats.DataSafety ? null : status.Suspension,
+        Restarts = level < Formats.DataSafety ? 0 : status.Restarts,
         Message = Limited(status.Message),
         Error = Limited(status.Error),
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],

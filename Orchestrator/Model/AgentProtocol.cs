@@ -192,6 +192,15 @@ public sealed record Assignment
     /// <inheritdoc cref="NodeStatus.Address"/>
     [Key(22)] public string NodeAddress { get; init; } = "";
 
+    /// <summary>Changes while the task runs. The node resumes the task when it becomes null.</summary>
+    [Key(23)] public Suspension? Suspension { get; init; }
+
+    /// <summary>Other nodes may still send connections to the task, so a new suspension must not begin yet.</summary>
+    [Key(24)] public bool DefersSuspension { get; init; }
+
+    /// <summary>When the node restarts the main container instead of ending the task; null for never.</summary>
+    [Key(25)] public RestartPolicy? InPlaceRestart { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

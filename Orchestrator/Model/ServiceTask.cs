@@ -3,8 +3,9 @@ using MessagePack;
 namespace Orchestrator.Model;
 
 /// <summary>
-/// One piece of work: a revision of a service's template, to run once on one node. Never moved and never restarted:
-/// a restart, an update and a reschedule each make another task in the same slot.
+/// One piece of work: a revision of a service's template, to run on one node. A restart, an update and a reschedule
+/// each create another task in the same slot. Only after a <see cref="Model.Suspension"/>, or with
+/// <see cref="Assignment.InPlaceRestart"/>, does the node start the same container again.
 /// </summary>
 [MessagePackObject]
 public sealed record ServiceTask : IStoreObject
@@ -67,6 +68,9 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>Only on a waiting task, and only while queues are enabled.</summary>
     [Key(16)] public Nomination? Nomination { get; init; }
 
+    /// <summary>Set while a backup, restore or move needs the task stopped. The task counts as unavailable.</summary>
+    [Key(17)] public Suspension? Suspension { get; init; }
+
     public string Key => Id.Value;
 
     public string? UniqueName => null;
@@ -119,6 +123,12 @@ public sealed record TaskStatus
 
     /// <summary>In the order of <see cref="PodSpec.Containers"/>.</summary>
     [Key(8)] public ImmutableArray<PodContainerStatus> Containers { get; init; } = [];
+
+    /// <summary>Stays in every later status, including the last one.</summary>
+    [Key(9)] public SuspensionStatus? Suspension { get; init; }
+
+    /// <summary>Exits of the main container that led to an <see cref="Assignment.InPlaceRestart"/>.</summary>
+    [Key(10)] public int Restarts { get; init; }
 
     /// <summary>
     /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.

@@ -17,6 +17,12 @@ public sealed record VolumeHold
 
     /// <summary>The tasks that mount the copy were told to stop, and no other one is placed on it.</summary>
     [Key(3)] public bool StopsTasks { get; init; }
+
+    /// <summary>The longest <see cref="Suspension"/> of those tasks; null for as long as a leader renews it.</summary>
+    [Key(4)] public TimeSpan? MaxDowntime { get; init; }
+
+    /// <summary>The node has resumed one of those tasks, so the copy may have changed since the stop.</summary>
+    [Key(5)] public bool IsBroken { get; init; }
 }
 
 /// <summary>A stored operation whose row outlives its holds.</summary>

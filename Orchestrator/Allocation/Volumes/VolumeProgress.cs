@@ -40,6 +40,9 @@ internal static class VolumeProgress
                     || other.Status.State is TaskState.Rejected or TaskState.Shutdown))
                     draft.Delete(volume);
             }
+        foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(one => Suspensions.CopiesOf(state, one)))
+            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
+                draft.Put(held with { Hold = hold with { IsBroken = true } });
         return draft.Changes.Concat(PlacementRecords.After(state, reported, now));
     }
 

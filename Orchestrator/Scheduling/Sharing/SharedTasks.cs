@@ -82,7 +82,7 @@ internal static class SharedTasks
         ServiceId service, StateSnapshot state, CandidateTable table, RunPlacements placed)
     {
         var byNode = new Dictionary<int, List<ServiceTask>>();
-        foreach (var task in state.TasksOf(service).Values.Where(IsStaying))
+        foreach (var task in state.TasksOf(service).Values.Where(one => IsStaying(one) && one.Suspension is null))
             if (table.Find(task.NodeId!.Value.Value) is { } candidate)
                 Add(task, candidate.Index);
         foreach (var (task, node) in placed.Of(service))
