@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Commands;
 using Orchestrator.Cli.Completion;
 using Orchestrator.Cli.Contexts;
 
@@ -47,11 +48,11 @@ public static class CliApplication
     {
         var options = GlobalOptions.Read(args);
         var words = options.Version ? ["version", .. options.Rest] : options.Rest;
-        var found = CommandFinder.Find(Commands.Catalog.Root, words);
+        var found = CommandFinder.Find(Catalog.Root, words);
         if (found is { Entry.Build: null, Rest: ["help", _, ..] })
         {
             options = options with { Help = true };
-            found = CommandFinder.Find(Commands.Catalog.Root, [.. words.Take(found.Depth), .. found.Rest.Skip(1)]);
+            found = CommandFinder.Find(Catalog.Root, [.. words.Take(found.Depth), .. found.Rest.Skip(1)]);
         }
         if (found.Entry.Build is { } build)
             return RunAsync(build(), found, options, context, ct);
@@ -109,7 +110,9 @@ public static class CliApplication
                     $"Use --context default for this host, or name a manager: --context NAME --host tcp://{first}");
             try
             {
-                return await command.Run(invocation, ct);
+                return NamespacedLists.Contains(command.Path) && invocation.IsOn(NamespacedLists.FlagName)
+                    ? await NamespacedLists.RunAsync(command, invocation, ct)
+                    : await command.Run(invocation, ct);
             }
             catch (CliException e)
             {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Cli.Commands;
 
 namespace Orchestrator.Cli;
 
@@ -14,6 +15,8 @@ internal sealed class CliCommand : Command
         Path = path;
         Run = run;
         Add(new Argument<string[]>(ArgumentsName) { Arity = ArgumentArity.ZeroOrMore });
+        if (NamespacedLists.Contains(path))
+            Add(NamespacedLists.CreateFlag());
     }
 
     public string Path { get; }

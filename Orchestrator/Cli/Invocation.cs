@@ -49,6 +49,10 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         return other;
     }
 
+    /// <summary>The same command with another standard output. The caller disposes it.</summary>
+    public Invocation WritingTo(TextWriter output) =>
+        new(command, parsed, context with { Out = output }, globals) { _address = Address, _sharesTransport = true };
+
     public IReadOnlyList<string> Arguments => parsed.GetValue<string[]>(CliCommand.ArgumentsName) ?? [];
 
     public bool Has(string flag) => parsed.GetResult(flag) is { } result && result.Tokens.Count > 0;

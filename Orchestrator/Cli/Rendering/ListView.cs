@@ -15,7 +15,9 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
     /// <exception cref="CliException">the template is wrong</exception>
     public void Write(TextWriter output, IReadOnlyList<T> rows, string? format)
     {
-        if (string.IsNullOrEmpty(format) || format == TablePrefix)
+        if (output is CollectedList collected)
+            collected.Cells = CellsOf(rows);
+        else if (string.IsNullOrEmpty(format) || format == TablePrefix)
             WriteTable(output, rows);
         else if (format == "json")
             WriteLines(output, rows, "{{json .}}");
@@ -24,6 +26,11 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
         else
             WriteLines(output, rows, format);
     }
+
+    private ListCells CellsOf(IReadOnlyList<T> rows) => new(
+        [.. columns.Select((column, i) => new Column<string[]>(column.Field, column.Header, cells => cells[i]))],
+        shown,
+        [.. rows.Select(row => columns.Select(column => column.Value(row)).ToArray())]);
 
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows)
     {

@@ -9,7 +9,7 @@ namespace Orchestrator.Cli.Commands.Kubectl;
 internal static class GetCommand
 {
     private const string Selector = "--selector";
-    private const string Everywhere = "--all-namespaces";
+    private const string Everywhere = NamespacedLists.FlagName;
     private const string Output = "--output";
     private const string NoHeaders = "--no-headers";
     private const string IgnoreMissing = "--ignore-not-found";
@@ -32,7 +32,7 @@ internal static class GetCommand
         Flags =
         [
             Flag.Text(Selector, "Label selector, such as 'app=web,tier!=db' or 'env in (a,b)'", "selector", "-l"),
-            Flag.Switch(Everywhere, "List the objects of all namespaces in which you have a role", "-A"),
+            NamespacedLists.CreateFlag(),
             Flag.Text(Output, "Output format: wide, name or json", "format", "-o"),
             Flag.Switch(NoHeaders, "Do not print the column headers"),
             Flag.Switch(IgnoreMissing, "Do not fail if a named object does not exist"),

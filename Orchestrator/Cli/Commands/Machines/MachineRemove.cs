@@ -1,16 +1,13 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
-using Orchestrator.Cli.Commands.Access;
 using Orchestrator.Cli.Commands.Info;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Swarm;
-using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Cli.Commands.Volumes;
 
 namespace Orchestrator.Cli.Commands.Machines;
 
 /// <summary>Checks all hosts, and then removes one at a time, workers first.</summary>
-/// <param name="cluster">without a namespace, so that it lists the tasks of all</param>
 /// <param name="named">the nodes that the arguments name, by the destination that they lead to</param>
 internal sealed class MachineRemove(
     Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> named)
@@ -36,7 +33,7 @@ internal sealed class MachineRemove(
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var records = new MachineRecords(run.Context);
-        using var cluster = new ApiClient(run.Address with { Namespace = null }, run.Context.Clock);
+        var cluster = run.Api;
         var nodes = await cluster.ListNodesAsync(null, ct);
         using var group = new MachineGroup(
             run, run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
@@ -103,9 +100,9 @@ internal sealed class MachineRemove(
     private async Task<List<ClusterVolumeDto>> VolumesAsync(NodeDto node, CancellationToken ct)
     {
         List<ClusterVolumeDto> volumes = [];
-        foreach (var space in await cluster.ListNamespacesAsync(ct))
-            volumes.AddRange((await run.In(space.Name).Api.ListVolumesAsync(node.Id, ct)).Select(volume =>
-                space.Name == "default" ? volume : volume with { Name = $"{space.Name}/{volume.Name}" }));
+        foreach (var view in await NamespaceView.AllAsync(run, ct))
+            volumes.AddRange((await view.Run.Api.ListVolumesAsync(node.Id, ct))
+                .Select(volume => volume with { Name = view.Qualify(volume.Name) }));
         return volumes;
     }
 
@@ -116,12 +113,11 @@ internal sealed class MachineRemove(
         {
             machine.Report("draining the node");
             await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
+            var views = await NamespaceView.AllAsync(run, ct);
             await machine.WaitAsync("drain", DrainLimit, async () =>
             {
-                var node = await cluster.GetNodeAsync(id, ct);
-                var tasks = await cluster.ListTasksAsync([new("node", id)], ct);
-                return tasks.Count(task => DrainWatcher.Remains(task, node)) is var count and > 0
-                    ? $"tasks on the node: {count}" : null;
+                var left = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
+                return left.Count > 0 ? $"tasks on the node: {left.Count}" : null;
             }, ct);
         }
         if (plan.Demotes)

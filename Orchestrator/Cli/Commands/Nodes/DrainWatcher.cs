@@ -16,13 +16,12 @@ internal static class DrainWatcher
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
     {
         var told = "";
+        var views = await NamespaceView.AllAsync(run, ct);
         while (true)
         {
-            var current = await NameSearch.NodeAsync(run, node, ct);
-            var left = (await TaskListing.RowsAsync(run, [new("node", node)], named: true, ct))
-                .Where(row => Remains(row.Task, current))
-                .ToList();
-            var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(run, left, ct);
+            var left = await RemainingAsync(views, await NameSearch.NodeAsync(run, node, ct), ct);
+            views = [.. left.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
+            var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
             if (news != told)
                 run.Error.WriteLine(told = news);
             if (left.Count == 0)
@@ -31,19 +30,33 @@ internal static class DrainWatcher
         }
     }
 
+    /// <summary>A denial in any namespace is an error, because tasks may remain there.</summary>
+    public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
+        IReadOnlyList<NamespaceView> views, NodeDto node, CancellationToken ct)
+    {
+        List<(NamespaceView, TaskRow)> left = [];
+        foreach (var view in views)
+            left.AddRange((await TaskListing.RowsAsync(view.Run, [new("node", node.Id)], named: true, ct))
+                .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
+        return left;
+    }
+
     /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
-    public static bool Remains(TaskDto task, NodeDto node) =>
+    private static bool Remains(TaskDto task, NodeDto node) =>
         !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
 
     /// <summary>How many are left, and for each service what one of them waits for.</summary>
-    private static async Task<string> DescribeAsync(Invocation run, List<TaskRow> left, CancellationToken ct)
+    private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> left, CancellationToken ct)
     {
         var lines = new List<string> { $"{DecisionText.Count(left.Count, "task")} remaining on the node" };
-        foreach (var service in left.GroupBy(row => row.Task.ServiceId).Where(service => service.Key is not null)
-            .Take(MostNamed))
+        foreach (var (view, row) in left.Where(task => task.Row.Task.ServiceId is not null)
+            .DistinctBy(task => task.Row.Task.ServiceId).Take(MostNamed))
         {
-            var all = await TaskListing.RowsAsync(run, [new("service", service.Key!)], named: true, ct);
-            lines.Add($"  {service.First().Name} {WhatKeeps(service.First(), all)}");
+            // A stopping task may be the last of a removed service, which could then no longer be looked up.
+            var all = Ended.Contains(row.Task.DesiredState ?? "")
+                ? []
+                : await TaskListing.RowsAsync(view.Run, [new("service", row.Task.ServiceId!)], named: true, ct);
+            lines.Add(view.Run.Hints.Apply($"  {view.Qualify(row.Name)} {WhatKeeps(row, all)}"));
         }
         return string.Join('\n', lines);
     }

@@ -5,7 +5,7 @@ namespace Orchestrator.Cli.Commands.Nodes;
 internal static class NodeTasksCommand
 {
     public static CliCommand Build() =>
-        new("node ps", "List the tasks on nodes (default: this host).", RunAsync)
+        new("node ps", "List the tasks of all namespaces on nodes (default: this host).", RunAsync)
     {
         Examples = ["swarmnet node ps", "swarmnet node ps node2 --filter desired-state=running"],
         Usage = "[NODE...]",
@@ -24,7 +24,11 @@ internal static class NodeTasksCommand
         var names = run.Arguments.Count == 0 ? [NameSearch.Self] : run.Arguments;
         foreach (var name in names)
             filters.Add(new("node", (await NameSearch.NodeAsync(run, name, ct)).Id));
-        TaskRows.Write(run, await TaskListing.RowsAsync(run, filters, !run.IsOn("--no-resolve"), ct));
+        var named = !run.IsOn("--no-resolve");
+        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>
+            (await TaskListing.RowsAsync(view.Run, filters, named, ct))
+                .Select(row => named ? row with { Service = view.Qualify(row.Service) } : row), ct);
+        TaskRows.Write(run, [.. lists.SelectMany(rows => rows).OrderBy(row => row.Name, NaturalOrder.Instance)]);
         return ExitCode.Ok;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Rendering;
@@ -50,8 +51,27 @@ internal static class ExplainCommands
         run, ExplanationText.Node, PlacementClient.ToJson, async () =>
         {
             var name = await NameSearch.OwnNameAsync(run, run.Arguments[0], ct);
-            return await NameSearch.WithHintAsync(run, NodeClient.Kind, name, run.Api.ExplainNodeAsync, ct);
+            var parts = await NamespaceView.ReadAsync(
+                await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
+            return parts[0] with
+            {
+                Waiting = [.. parts.SelectMany(part => part.Waiting).OrderBy(waiting => waiting.Since)],
+                LeftOut = parts.Sum(part => part.LeftOut),
+            };
         });
+
+    private static async Task<NodeExplanationDto> ExplainNodeAsync(
+        NamespaceView view, string name, CancellationToken ct)
+    {
+        var node = await NameSearch.WithHintAsync(view.Run, NodeClient.Kind, name, view.Run.Api.ExplainNodeAsync, ct);
+        foreach (var waiting in node.Waiting)
+        {
+            waiting.Name = view.Qualify(waiting.Name);
+            if (waiting.Verdict.Remedy is { } remedy)
+                waiting.Verdict.Remedy = view.Run.Hints.Apply(remedy);
+        }
+        return node;
+    }
 
     private static async Task<int> ShowAsync<T>(
         Invocation run, Action<Invocation, T> write, Func<T, JsonNode?> toJson, Func<Task<T>> get)

@@ -1,7 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Services;
-using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Tasks;
 
@@ -16,9 +15,6 @@ internal static class TaskListing
         if (tasks.Count == 0)
             return [];
         var names = named ? await NamesAsync(run, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var task in named ? tasks : [])
-            if (task.Labels?.GetValueOrDefault(LabelNames.Service) is { } qualified)
-                names[task.ServiceId ?? ""] = qualified;
         return Arrange(tasks, id => names.GetValueOrDefault(id, id));
     }
 

@@ -41,6 +41,7 @@ internal static class TopCommand
         [
             Flag.Switch("--no-stream", "Print once and exit"), Flag.Format(),
             Flag.Text(ContainerFlag.Name, "Show only the containers of this name", "name", "-c"),
+            NamespacedLists.CreateFlag(),
         ],
     };
 
@@ -58,12 +59,14 @@ internal static class TopCommand
         var only = run.Text(ContainerFlag.Name);
         var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
-        var before = subject == Requests ? null : await run.Api.GetUsageAsync(ct);
+        var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
+        var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
+        var before = subject == Requests ? null : await usage.ReadAsync(ct);
         while (true)
         {
             var pause = Task.Delay(Pause, run.Context.Clock, ct);
-            var traffic = subject == Requests ? await run.Api.GetTrafficAsync(ct)
-                : subject == Services ? await TrafficOrNoneAsync(run, ct)
+            var traffic = subject == Requests ? await usage.ReadTrafficAsync(ct)
+                : subject == Services ? await TrafficOrNoneAsync(usage, ct)
                 : new TrafficDto();
             await pause;
             using var text = new StringWriter { NewLine = "\n" };
@@ -71,7 +74,7 @@ internal static class TopCommand
                 WriteCallers(text, traffic, run.Text("--format"));
             else
             {
-                var now = await run.Api.GetUsageAsync(ct);
+                var now = await usage.ReadAsync(ct);
                 var rows = RowsOf(subject, subject == Containers
                     ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, only))
                     : new UseRows(before, now));
@@ -90,11 +93,11 @@ internal static class TopCommand
     }
 
     /// <summary>An older daemon has no such route.</summary>
-    private static async Task<TrafficDto> TrafficOrNoneAsync(Invocation run, CancellationToken ct)
+    private static async Task<TrafficDto> TrafficOrNoneAsync(ClusterUsage usage, CancellationToken ct)
     {
         try
         {
-            return await run.Api.GetTrafficAsync(ct);
+            return await usage.ReadTrafficAsync(ct);
         }
         catch (CliException e) when (e.Status == 404)
         {
