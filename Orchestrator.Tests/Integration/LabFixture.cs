@@ -39,6 +39,12 @@ public sealed class Lab : IAsyncDisposable
     /// <summary>What the web server of the image <c>nginx:latest</c> has too.</summary>
     public string Pages => Path.Combine(Directory, "www");
 
+    /// <summary>The path at which each host has a separate folder, for Compose projects with relative paths.</summary>
+    public string Project => Path.Combine(Directory, "project");
+
+    /// <summary>The <see cref="Project"/> folder of one host, as seen from outside the hosts.</summary>
+    public string ProjectOf(int host) => Path.Combine(Directory, Text(host), "project");
+
     /// <summary>First three bytes of the hosts' addresses.</summary>
     public string Network { get; }
 
@@ -100,6 +106,9 @@ public sealed class Lab : IAsyncDisposable
     public Process StartInHost(int host, string file, params string[] args) =>
         Start(["run", Text(host), file, .. args]);
 
+    /// <summary>Starts a program as the client. It ends with the lab.</summary>
+    public Process StartInClient(params string[] command) => Start(["client", .. command]);
+
     /// <summary>Starts a program of this machine where that process of a task is. The caller ends it.</summary>
     public Process StartInTask(int pid, params string[] command) => Start(["task", Text(pid), .. command]);
 
@@ -154,11 +163,13 @@ public sealed class Lab : IAsyncDisposable
     /// <summary>Runs a program of this machine where that process of a task is: its network, its names.</summary>
     internal Task<ProgramResult> InTaskAsync(int pid, params string[] command) => RunAsync(["task", Text(pid), .. command]);
 
+    public Task DownAsync() => ScriptAsync(default, "down");
+
     public async ValueTask DisposeAsync()
     {
         try
         {
-            await ScriptAsync(default, "down");
+            await DownAsync();
         }
         finally
         {

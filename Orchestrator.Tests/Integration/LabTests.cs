@@ -94,6 +94,36 @@ public sealed class LabTests
     }
 
     [Test]
+    public async Task Each_host_has_its_own_project_folder_which_survives_a_reboot()
+    {
+        await using var lab = await Lab.HostsAsync(2);
+        (await lab.RunAsync(1, "touch", $"{lab.Project}/rows")).Succeeded();
+        await lab.Reboot(1);
+        Assert.That((await lab.RunAsync(1, "ls", lab.Project)).Succeeded(), Is.EqualTo("rows"));
+        Assert.That((await lab.RunAsync(2, "ls", lab.Project)).Succeeded(), Is.Empty);
+        Assert.That($"{lab.ProjectOf(1)}/rows", Does.Exist);
+    }
+
+    [Test]
+    public async Task Process_tasks_end_with_their_host_and_with_the_lab()
+    {
+        await using var cluster = await LabCluster.StartAsync(Client.Swarmnet, 2, "process");
+        (await cluster.RunAsync("service", "create", "-d", "--name", "idle", "--mode", "global", "sleep", "300"))
+            .Succeeded();
+        var tasks = await cluster.Api.WaitRunningAsync("idle", 2);
+        int[] processes = [cluster.Daemon(1).TaskProcesses().Single(), cluster.Daemon(2).TaskProcesses().Single()];
+
+        await cluster.Lab.Reboot(2);
+        Assert.That(processes.Where(Programs.Runs), Is.EqualTo(processes[..1]));
+
+        await cluster.Lab.DownAsync();
+        Assert.That(processes.Where(Programs.Runs), Is.Empty);
+        string[] hierarchies = ["/sys/fs/cgroup", "/sys/fs/cgroup/pids"];
+        var groups = hierarchies.SelectMany(root => tasks.Select(task => $"{root}/swarmnet/{task.Id}"));
+        Assert.That(groups.Where(Directory.Exists), Is.Empty);
+    }
+
+    [Test]
     public async Task A_deaf_host_is_heard_by_others_and_hears_them_again()
     {
         await using var lab = await Lab.HostsAsync(2);

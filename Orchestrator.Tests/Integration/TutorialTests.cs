@@ -72,9 +72,9 @@ internal sealed partial class TutorialTests
     {
         var daemon = await DaemonProcess.StartAsync(LabCluster.SetupOf(lab, host, "docker"));
         _daemons.Add(daemon);
-        File.CreateSymbolicLink(Path.Combine(Directory.CreateDirectory($"{daemon.Scratch}/bin").FullName, "swarmnet"),
+        File.CreateSymbolicLink(Path.Combine(Directory.CreateDirectory($"{lab.ProjectOf(host)}/bin").FullName, "swarmnet"),
             daemon.Program);
-        await File.WriteAllTextAsync($"{daemon.Scratch}/cwd", Programs.RepositoryRoot);
+        await File.WriteAllTextAsync($"{lab.ProjectOf(host)}/cwd", Programs.RepositoryRoot);
     }
 
     /// <summary>The working directory carries over between the commands of a host, as in a terminal.</summary>
@@ -83,7 +83,7 @@ internal sealed partial class TutorialTests
         var (daemon, prefix) = (_daemons[host - 1], lab.RunIn(host));
         return Programs.RunAsync(prefix[0],
         [
-            .. prefix[1..], "env", $"HOME={daemon.Scratch}", $"SWARMNET_HOST=unix://{daemon.Socket}",
+            .. prefix[1..], "env", $"HOME={lab.Project}", $"SWARMNET_HOST=unix://{daemon.Socket}",
             $"DOCKER_HOST=unix://{lab.Socket(host)}", "bash", "-eo", "pipefail", "-c",
             $"PATH=~/bin:$PATH; cd \"$(cat ~/cwd)\"; {command}; pwd >~/cwd",
         ]);
