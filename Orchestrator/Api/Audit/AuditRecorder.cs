@@ -71,7 +71,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         var result = status is 401 or 403 || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths))
                 ? AuditEntry.Denied
             : status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method)) ? AuditEntry.Started
-            : status >= 400 ? AuditEntry.Failed
+            : status >= 400 || target.HasFailed ? AuditEntry.Failed
             : http.RequestAborted.IsCancellationRequested ? AuditEntry.Aborted
             : AuditEntry.Ok;
         if (!IsRecorded(permission, http.Request.Method, result))

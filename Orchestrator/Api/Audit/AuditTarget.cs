@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -13,6 +14,12 @@ internal sealed class AuditTarget(Action<AuditTarget> record)
 
     /// <summary>The handler has taken over the connection, so the response has no status.</summary>
     public bool IsHijacked { get; private set; }
+
+    /// <summary>The request failed although its status says otherwise.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <inheritdoc cref="HasFailed"/>
+    public static void Fail(HttpContext http) => http.Features.Get<AuditTarget>()?.HasFailed = true;
 
     public void Hijacked()
     {
