@@ -78,7 +78,7 @@ internal sealed class LeaderLoops
         [
             new ServiceController(), new NodeController(), new DependencyController(), new SchedulingController(),
             new RebalancingController(), new NetworkController(), new VolumeController(),
-            new MemoryEvictionController(),
+            new SuspensionController(), new MemoryEvictionController(),
             new AutoscaleController
             {
                 Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read,

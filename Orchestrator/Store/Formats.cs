@@ -104,8 +104,12 @@ public static class Formats
 
     internal static int OfNamespace(ClusterNamespace space) => space.Queue is null ? Teams : Usage;
 
-    internal static int OfVolume(Volume volume) =>
-        volume.Hold is not null || volume.IsIncomplete || volume.Origin.Length > 0 ? Pods : Volumes;
+    internal static int OfVolume(Volume volume) => volume switch
+    {
+        { Hold: { MaxDowntime: not null } or { IsBroken: true } } => DataSafety,
+        { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Pods,
+        _ => Volumes,
+    };
 
     internal static int OfFile(TaskFile file) =>
         file.Driver is not null ? Plugins : TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
@@ -127,6 +131,7 @@ public static class Formats
 
     internal static int OfTask(ServiceTask task) => task switch
     {
+        { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,
         { Nomination: not null } => Usage,
         { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Pods,
         { Status.Detected: not null } => Gateway,
