@@ -153,7 +153,7 @@ public sealed class NamespaceSchedulingTests
         _plane.Advance(TimeSpan.FromMinutes(1));
         _plane.Converge();
         Assert.That(_plane.Wanted(id).Single().Status.Error, Does.EndWith("swarmnet volume reset data --namespace blue"));
-        Assert.That(EngineVolumes.MissingText(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), false),
+        Assert.That(EngineVolumes.MissingText(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), found: null),
             Does.Contain("reset --node one data --namespace blue;").And.EndWith("reset data --namespace blue"));
     }
 

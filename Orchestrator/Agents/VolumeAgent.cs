@@ -5,19 +5,22 @@ using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
 
-/// <summary>Removes volumes on the managers' request, and keeps the node's volume inventory current.</summary>
+/// <summary>Removes volumes and stores their identities for the managers, and keeps the inventory current.</summary>
 internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdentityRetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = agent.Loggers.CreateLogger<VolumeAgent>();
     private readonly Signal _requested = new(agent.Clock);
+    private readonly Signal _identitiesDue = new(agent.Clock);
     private volatile VolumeRemovalSet _requests = new();
 
     public void Take(VolumeRemovalSet requests)
     {
         _requests = requests;
         _requested.Set();
+        _identitiesDue.Set();
     }
 
     public async Task WatchAsync(CancellationToken ct)
@@ -26,7 +29,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         {
             try
             {
-                await runtime.WatchVolumesAsync(monitor.Suspect, ct);
+                await runtime.WatchVolumesAsync(VolumesChanged, ct);
             }
             catch (RuntimeException e)
             {
@@ -53,13 +56,57 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         }
     }
 
+    /// <summary>An update stays requested until the inventory shows it.</summary>
+    public async Task StoreIdentitiesAsync(CancellationToken ct)
+    {
+        while (agent.Runtime is IVolumeRuntime runtime)
+        {
+            await (_requests.Identities.IsEmpty
+                ? _identitiesDue.WaitAsync(ct)
+                : _identitiesDue.WaitAsync(IdentityRetryDelay, ct));
+            var hasChanged = false;
+            foreach (var update in _requests.Identities)
+                hasChanged |= await TryStoreAsync(runtime, update, ct);
+            if (hasChanged)
+                monitor.Suspect();
+        }
+    }
+
+    private void VolumesChanged()
+    {
+        _identitiesDue.Set();
+        monitor.Suspect();
+    }
+
+    private async Task<bool> TryStoreAsync(IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)
+    {
+        try
+        {
+            return await runtime.LocateVolumeAsync(update.Volume, ct) is { } data
+                && VolumeIdentityFile.Update(data, update.Identity);
+        }
+        catch (Exception e) when (e is RuntimeException or IOException or UnauthorizedAccessException)
+        {
+            LogRetry(e.Message);
+            return false;
+        }
+    }
+
     /// <returns>null: to be retried</returns>
     private async Task<VolumeRemovalResult?> TryRemoveAsync(
         IVolumeRuntime runtime, VolumeRemoval request, CancellationToken ct)
     {
+        if (monitor.Current is not { RuntimeError.Length: 0 } node)
+            return null;
+        if (request.Volume.HasBecomeCurrent(node.Volumes?.Find(request.Volume.EngineName)))
+            return new VolumeRemovalResult
+            {
+                Removal = request.Id, Error = "it became the current copy after the cluster backup was taken",
+            };
         try
         {
-            await runtime.RemoveVolumeAsync(request.Volume, ct);
+            // A superseded copy would count as gone, and stay on the disk.
+            await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
             LogRemoved(request.Volume.EngineName);
             return new VolumeRemovalResult { Removal = request.Id };
         }

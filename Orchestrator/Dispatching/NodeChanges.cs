@@ -23,6 +23,8 @@ internal static class NodeChanges
             description = description with { Abilities = AgentAbilities.None };
         if (state.Level < Formats.Volumes && description.Volumes is not null)
             description = description with { Volumes = null };
+        if (description.Volumes is { } inventory)
+            description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
         if (state.Level < Formats.Volumes && description.Networking is { } full)
             description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
         if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)

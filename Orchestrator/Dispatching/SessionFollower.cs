@@ -15,10 +15,10 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     private readonly TaskCompletionSource _hello = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SessionTokens _tokens = new(session.Node, context.Outside.ApiHosts);
     private readonly SessionPlugins _plugins = new();
+    private readonly SessionVolumes _volumes = new(session.Node);
     private NodeDescription _description = new();
     private SessionFiles _files = new([]);
     private AssignmentView _view = AssignmentView.Nothing;
-    private ImmutableArray<VolumeRemoval> _removals = [];
     private ulong _setNumber;
 
     /// <summary>What was compared last; the row as it was before.</summary>
@@ -79,7 +79,8 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
                 await SendTokensAsync(table.State, ct);
                 await SendAssignmentsAsync(table.State, ct);
                 await SendProvidedAsync(secrets, table.State, ct);
-                await SendVolumeRemovalsAsync(table.State, ct);
+                if (_volumes.Next(table.State, Volatile.Read(ref _description)) is { } volumes)
+                    await session.Outbound.Writer.WriteAsync(volumes, ct);
                 if (_plugins.Next(table.State, Volatile.Read(ref _description).Abilities) is { } plugins)
                     await session.Outbound.Writer.WriteAsync(plugins, ct);
             }
@@ -190,16 +191,6 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             return;
         await session.Outbound.Writer.WriteAsync(set, ct);
         _setNumber = set.ResultsIn;
-    }
-
-    private async Task SendVolumeRemovalsAsync(StateSnapshot state, CancellationToken ct)
-    {
-        var removals = AssignedVolumes.RemovalsOn(state, session.Node);
-        if (removals.SequenceEqual(_removals)
-            || !Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Volumes))
-            return;
-        _removals = removals;
-        await session.Outbound.Writer.WriteAsync(new VolumeRemovalSet { Removals = removals }, ct);
     }
 
     private async Task SayRemovedAsync(CancellationToken ct)

@@ -55,6 +55,16 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The <see cref="Lineage"/> of the copy that a move or a restore replaced with this one.</summary>
     [Key(15)] public string Origin { get; init; } = "";
 
+    /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
+    [Key(16)] public long StoredGeneration { get; init; }
+
+    /// <summary>
+    /// When the copy last became current or stale, in Unix milliseconds, raised above that of the name's other copies.
+    /// A counter would repeat its values after a cluster restore.
+    /// </summary>
+    public long Generation =>
+        StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
+
     /// <summary>Changes when the name starts over with other data, as after a reset or a failover.</summary>
     public string Lineage => Origin.Length > 0 ? Origin : Id;
 
@@ -117,6 +127,14 @@ public sealed record EngineVolume
 
     /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>
     [Key(3)] public uint Fingerprint { get; init; }
+
+    /// <summary>In the state, only an identity that is authentic and was ahead of the copy's row.</summary>
+    [Key(4)] public VolumeIdentity? Identity { get; init; }
+
+    /// <summary>The <see cref="Volume.Name"/> that it is a copy of: its name without the suffix of its id.</summary>
+    public string CopyOf => Id.Length >= 8 && Name.EndsWith($"-{Id[..8]}", StringComparison.Ordinal)
+        ? Name[..^9]
+        : Identity?.Name ?? Name;
 }
 
 [MessagePackObject]

@@ -70,9 +70,7 @@ internal static class FileVersions
         TaskFile[] old = [.. files];
         if (old.Length == 0)
             return [];
-        var keys = gone.Select(revision => revision.Key).ToHashSet(StringComparer.Ordinal);
-        var named = state.Revisions.Where(row => !keys.Contains(row.Key))
-            .SelectMany(row => ServiceFiles.NamedBy(row.Value.Spec)).Select(one => one.Id).ToHashSet();
+        var named = new InUse(state).KeptSpecs(gone).SelectMany(ServiceFiles.NamedBy).Select(one => one.Id).ToHashSet();
         return old.Where(file => !named.Contains(file.Id)).Select(Change.Delete);
     }
 }

@@ -12,9 +12,22 @@ public sealed class VolumeController : IController
 {
     public string Name => "volumes";
 
-    public TableSet Watches { get; } = new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns);
+    public TableSet Watches { get; } =
+        new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
 
-    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
+    public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
+        NodesWithRows(change).Concat(NodesWithIdentities(change)).Distinct();
+
+    /// <summary>The copies of a namespace that a restore has lost are recorded when it is created again.</summary>
+    private static IEnumerable<string> NodesWithIdentities(StateChange change)
+    {
+        var nodes = change.Keys is { } keys && keys.All(key => key.Table != Table.Namespaces)
+            ? keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key)
+            : change.Snapshot.Nodes.Keys;
+        return nodes.Where(id => VolumeRecovery.AppliesTo(change.Snapshot.Node(new(id))));
+    }
+
+    private static IEnumerable<string> NodesWithRows(StateChange change)
     {
         var state = change.Snapshot;
         if (state.Volumes.IsEmpty)
@@ -40,6 +53,9 @@ public sealed class VolumeController : IController
     {
         var (state, draft) = (context.State, new VolumeDraft(context.State, context.Now));
         var node = state.Node(new NodeId(key));
+        if (VolumeRecovery.AppliesTo(node)
+            && new VolumeRecovery(state, node!, context.Now).Decide() is { IsEmpty: false } recovered)
+            return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
         {
             if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
@@ -49,7 +65,8 @@ public sealed class VolumeController : IController
             else if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
             {
                 draft.Delete(volume);
-                draft.Put(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
+                draft.PutKeepingGeneration(
+                    volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
             }
             else if (node is not null)
                 Reconcile(draft, volume, node);

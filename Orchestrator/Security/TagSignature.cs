@@ -14,9 +14,12 @@ internal static class TagSignature
     private const int Bytes = 16;
 
     /// <param name="reference"><c>name:tag@digest</c></param>
-    public static string Sign(Cluster? cluster, string reference, long taggedAt)
+    public static string Sign(Cluster? cluster, string reference, long taggedAt) =>
+        Sign(cluster, string.Create(CultureInfo.InvariantCulture, $"pushed image tag\n{reference}\n{taggedAt}"));
+
+    /// <param name="message">its first line names its purpose, so that the signature is valid for no other</param>
+    public static string Sign(Cluster? cluster, string message)
     {
-        var message = string.Create(CultureInfo.InvariantCulture, $"pushed image tag\n{reference}\n{taggedAt}");
         var mac = HMACSHA256.HashData(KeyOf(cluster), Encoding.UTF8.GetBytes(message));
         return Convert.ToHexStringLower(mac, 0, Bytes);
     }

@@ -41,7 +41,26 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         Hostname = node.Description.Hostname,
     };
 
+    /// <summary>A copy that joins others, or becomes current or stale, gets the next generation.</summary>
     public Volume Put(Volume volume)
+    {
+        var copies = Load(volume.Name);
+        var old = copies.Find(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
+        var isTransition = old is null ? copies.Count > 0 : old.IsStale != volume.IsStale;
+        return PutKeepingGeneration(isTransition ? WithNextGeneration(volume) : volume);
+    }
+
+    public Volume WithNextGeneration(Volume volume)
+    {
+        if (state.Level < Formats.DataSafety)
+            return volume;
+        var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
+        var last = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
+        return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), last + 1) };
+    }
+
+    /// <summary>For recording what happened earlier.</summary>
+    public Volume PutKeepingGeneration(Volume volume)
     {
         volume = volume with { Meta = volume.Meta.Touched(now) };
         Unload(volume);

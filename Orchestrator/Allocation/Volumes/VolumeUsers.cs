@@ -7,7 +7,7 @@ namespace Orchestrator.Allocation.Volumes;
 /// <summary>The volumes of a state with their users. Use is derived from tasks, so it cannot get stuck.</summary>
 internal sealed class VolumeUsers(StateSnapshot state)
 {
-    private readonly ILookup<(string Name, NodeId? Node), ServiceTask> _tasks = (
+    private ILookup<(string Name, NodeId? Node), ServiceTask> Tasks => field ??= (
         from service in state.Services.Values
         where state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
         from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
@@ -17,12 +17,12 @@ internal sealed class VolumeUsers(StateSnapshot state)
 
     /// <summary>Tasks that use the copy, or wait for it.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
-        ? _tasks[(volume.Name, volume.NodeId)].Concat(_tasks[(volume.Name, null)].Where(
+        ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(
             task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
                 || state.SpecOf(task).Mode.IsPerNode)))
         : [];
 
-    /// <summary>The node's complete inventory lacks a volume that it once had.</summary>
+    /// <summary>The node's complete inventory lacks a volume that it once had, or shows it as superseded.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
         && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
         && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes

@@ -115,6 +115,9 @@ public sealed record VolumeCopyDto
     public DateTimeOffset CreatedAt { get; set; }
 
     public string? Warning { get; set; }
+
+    /// <summary>What to do if the copy is current, but missing or on a node that is down or removed.</summary>
+    public string? Advice { get; set; }
 }
 
 [JsonSerializable(typeof(ClusterVolumeDto))]

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Allocation;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
@@ -21,6 +22,7 @@ internal static class NetworkList
     {
         var filters = ListFilters.Of(http, "name", "id", "driver", "scope", "type", "label", "dangling");
         var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
+        var inUse = state is null ? null : new InUse(state);
         var predefined = own.ToLookup(network => NodeNetworks.Has(network.Name));
         return predefined[true]
             .Concat(state?.Networks.Values.Select(network => NetworkMapper.Write(network, state.Scope)) ?? [])
@@ -32,7 +34,7 @@ internal static class NetworkList
                 && filters.Any("scope", scope => scope == network.Scope)
                 && filters.Any("type", type => IsOfType(type, network))
                 && filters.Labels("label", network.Labels ?? StringMap.Empty)
-                && filters.Any("dangling", text => Flag(text) == IsUnused(state, network)));
+                && filters.Any("dangling", text => Flag(text) == IsUnused(inUse, network)));
     }
 
     /// <summary>A pattern that is none is taken as the text that it is.</summary>
@@ -52,9 +54,9 @@ internal static class NetworkList
         _ => throw ApiException.Bad($"Invalid filter 'type={type}': expected builtin or custom"),
     };
 
-    private static bool IsUnused(StateSnapshot? state, NetworkDto network) =>
-        state is not null && network.Scope == PredefinedNetworks.SwarmScope
-        && !NetworkUsers.Any(state, NetworkId.From(network.Id));
+    private static bool IsUnused(InUse? inUse, NetworkDto network) =>
+        inUse is not null && network.Scope == PredefinedNetworks.SwarmScope
+        && !inUse.IsUsed(NetworkId.From(network.Id));
 
     private static bool Flag(string text) => text switch
     {

@@ -45,7 +45,7 @@ internal static class NetworkSharing
         List<Change> changes = [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
         foreach (var space in removed)
         {
-            var users = NetworkUsers.Of(state.In(space), network.Id);
+            var users = NetworkUsers.Keeping(state.In(space), network.Id);
             var user = users.Services.FirstOrDefault()?.Spec
                 ?? users.Tasks.Where(task => !NetworkWrites.IsAbandoned(state, task)).Select(state.SpecOf)
                     .FirstOrDefault();

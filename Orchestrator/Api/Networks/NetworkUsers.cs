@@ -1,3 +1,4 @@
+using Orchestrator.Allocation;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -18,8 +19,13 @@ internal sealed record NetworkUsers(
             Among(keys, state.All(StoredKinds.ServiceNames)));
     }
 
-    public static bool Any(StateSnapshot state, NetworkId network) =>
-        state.Claims.StartingWith(Claim.OnNetwork(network)).Any();
+    /// <summary>Also with the services that need the network only for an unfinished update.</summary>
+    public static NetworkUsers Keeping(StateSnapshot state, NetworkId network)
+    {
+        var users = Of(state, network);
+        var services = users.Services.UnionBy(new InUse(state).ServicesOf(network), service => service.Id);
+        return users with { Services = [.. services] };
+    }
 
     private static ImmutableArray<T> Among<T>(IEnumerable<string> keys, IReadOnlyDictionary<string, T> table) =>
         [.. keys.Where(table.ContainsKey).Select(key => table[key])];

@@ -58,9 +58,12 @@ internal static class NetworkWrites
             await manager.UntilAcceptedAsync(state => (unused = [.. Unused(state)]).Select(Change.Delete), ct);
         return [.. unused.Select(network => network.Spec.Name)];
 
-        IEnumerable<SwarmNetwork> Unused(StateSnapshot state) => state.Networks.Values.Where(
-            network => network is { Spec.Ingress: false, SharedWith.IsEmpty: true }
-                && network.Namespace == manager.Namespace && mayGo(network) && !NetworkUsers.Any(state, network.Id));
+        IEnumerable<SwarmNetwork> Unused(StateSnapshot state)
+        {
+            var inUse = new InUse(state);
+            return state.Networks.Values.Where(network => network is { Spec.Ingress: false, SharedWith.IsEmpty: true }
+                && network.Namespace == manager.Namespace && mayGo(network) && !inUse.IsUsed(network.Id));
+        }
     }
 
     private static void RequireFree(StateSnapshot state, NetworkSpec spec)
@@ -122,7 +125,7 @@ internal static class NetworkWrites
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
                 + $"{Name(publishes)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
-        var users = NetworkUsers.Of(state, network.Id);
+        var users = NetworkUsers.Keeping(state, network.Id);
         var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
         string[] inUse =
         [
@@ -143,10 +146,8 @@ internal static class NetworkWrites
 
     private static bool IsUsedElsewhere(StateSnapshot state, SwarmNetwork network)
     {
-        var users = NetworkUsers.Of(state, network.Id);
+        var users = NetworkUsers.Keeping(state, network.Id);
         return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
-            .Concat(state.Services.Values.Select(service => service.Spec).Where(spec => network.Spec.Ingress
-                && state.NetworksOf(spec).Any(used => used.Id == network.Id)))
             .Concat(users.Services.Select(service => service.Spec))
             .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))
             .Any(space => space != network.Namespace);

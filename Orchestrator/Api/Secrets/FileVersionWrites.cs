@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
+using Orchestrator.Allocation;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration;
@@ -65,7 +65,7 @@ internal static class FileVersionWrites
                 return TaskFileWrites.Relabelled(present, wanted.Labels, now);
             }
             if (wanted.Driver is not null)
-                PolicySecrets.RequireUnused(state, present);
+                TaskFileWrites.RequireNoBackup(new InUse(state), present);
             if (wanted is Secret secret && DomainSecrets.UsersOf(state, secret).Any()
                 && (DomainSecrets.RotationProblem(state, secret) ?? OwnCertificates.RotationProblem(
                     state, secret with { Id = id }, now)) is { } problem)

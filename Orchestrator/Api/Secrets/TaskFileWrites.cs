@@ -3,9 +3,9 @@ using Orchestrator.Allocation;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
+using Orchestrator.Orchestration.Backups;
 using Orchestrator.Serialization;
 using Orchestrator.Store;
 
@@ -64,18 +64,33 @@ internal static class TaskFileWrites
         manager.UntilAcceptedAsync(state =>
         {
             var file = kind.Find(state, name);
-            PolicySecrets.RequireUnused(state, file);
             TaskFile[] all = [.. FileVersions.Of(state, file)];
+            var inUse = new InUse(state);
+            RequireNoBackup(inUse, all[0]);
             string[] users =
             [
-                .. all.SelectMany(one => ServiceFiles.UsersOf(state, one).Concat(DomainSecrets.UsersOf(state, one)))
-                    .Select(service => service.Spec.Name).Distinct().Order(StringComparer.Ordinal),
+                .. all.SelectMany(inUse.ServicesOf).Select(service => service.Spec.Name).Distinct()
+                    .Order(StringComparer.Ordinal),
             ];
-            return users.Length == 0
-                ? all.Select(Change.Delete)
-                : throw ApiException.Bad($"{kind.Name} '{file.Name}' is in use by the following "
-                    + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}", ErrorCodes.InUse);
+            if (users.Length == 0)
+                return all.Select(Change.Delete);
+            var isCurrent = all.Any(
+                one => ServiceFiles.UsersOf(state, one).Any() || DomainSecrets.UsersOf(state, one).Any());
+            throw ApiException.Bad($"{kind.Name} '{file.Name}' is in use by the following "
+                + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}"
+                + (isCurrent ? "" : " (until the update has completed)"), ErrorCodes.InUse);
         }, ct);
+
+    public static void RequireNoBackup(InUse inUse, TaskFile file)
+    {
+        if (inUse.BackupPolicyOf(file) is { } policy)
+            throw Refusal("the backup policy", policy.Volume);
+        if (inUse.BackupRunOf(file) is { } run)
+            throw Refusal(run.IsRestore ? "a restore" : "a backup", run.Volume);
+
+        ApiException Refusal(string user, string volume) => ApiException.Bad(
+            $"secret '{file.Name}' is in use by {user} of {BackupCatalog.Describe("", volume)}", ErrorCodes.InUse);
+    }
 
     /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>
     private static bool IsSame(TaskFile file, TaskFile wanted, bool hasData) => file.Name == wanted.Name

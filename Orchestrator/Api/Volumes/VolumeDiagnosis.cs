@@ -1,6 +1,7 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Doctor;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes;
@@ -13,10 +14,6 @@ internal static class VolumeDiagnosis
 
     public static IEnumerable<Finding> Of(StateSnapshot state) => All(state).Take(MaxFindings);
 
-    private static string? UnknownCopy(StateSnapshot state, string name) => state.Nodes.Values.FirstOrDefault(node =>
-        node.IsReady && node.Description.Volumes?.Find(name) is { IsLocal: true }
-        && !state.Volumes.StartingWith($"{name}/{node.Key}/").Any())?.Description.Hostname;
-
     private static IEnumerable<Finding> All(StateSnapshot state)
     {
         if (VolumeFailover.IsClusterDefault(state))
@@ -27,27 +24,47 @@ internal static class VolumeDiagnosis
                 + "swarmnet update --volume-failover=false");
         var view = new VolumeView(state);
         foreach (var volume in state.Volumes.Values.Where(volume => view.UsersOf(volume).Any()))
-        {
-            var (node, copy) = (state.Node(volume.NodeId), view.Describe(volume));
-            var name = Namespaces.Qualify(volume.Namespace, volume.PlainName);
-            var argument = EngineNames.Arguments(volume.Name);
-            var orReset = $"or start with an empty volume: swarmnet volume reset {argument}";
-            if (view.IsMissing(volume))
-                yield return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
-                    $"task {copy.UsedBy[0]} does not start without it",
-                    $"restore it and run swarmnet volume reset --node {copy.Node} {argument}, {orReset}");
-            else if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty
-                && (node is not { IsDown: false } || Draining.MoveRequestOf(node) is null))
-                yield return new(
-                    Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
-                    $"task {copy.UsedBy[0]} is waiting for that node", $"make the node available again, {orReset}");
-            else if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
-                yield return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
-                    "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
-            else if (volume.IsBound && UnknownCopy(state, volume.Name) is { } other)
-                yield return new(Severity.Warn, Check, $"node {other} has an unused volume named {name}",
-                    $"tasks use the one on node {copy.Node}, which may be older after a restore or an upgrade",
-                    $"delete it with docker volume rm, or use it: swarmnet volume reset --node {other} {argument}");
-        }
+            if (ProblemOf(state, view, volume) is { } finding)
+                yield return finding;
+        foreach (var finding in state.Nodes.Values.Where(node => node.IsReady).SelectMany(n => Unrecorded(state, n)))
+            yield return finding;
     }
+
+    private static Finding? ProblemOf(StateSnapshot state, VolumeView view, Volume volume)
+    {
+        var (node, copy, name) = (state.Node(volume.NodeId), view.Describe(volume), NameOf(volume));
+        if (view.IsSuperseded(volume))
+            return new(Severity.Error, Check, $"volume {name} has a newer copy than the one on node {copy.Node}",
+                $"it was replaced after the cluster backup was taken, so task {copy.UsedBy[0]} waits", copy.Advice!);
+        if (view.IsMissing(volume))
+            return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
+                $"task {copy.UsedBy[0]} does not start without it", copy.Advice!);
+        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty
+            && (node is not { IsDown: false } || Draining.MoveRequestOf(node) is null))
+            return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
+                $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
+                ?? $"make the node active again; or {VolumeAdvice.StartEmpty(EngineNames.Arguments(volume.Name))}");
+        if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
+            return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
+                "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
+        return null;
+    }
+
+    /// <summary>The cluster cannot tell whether such a copy has the newest data, so it never suggests deleting it.
+    /// </summary>
+    private static IEnumerable<Finding> Unrecorded(StateSnapshot state, Node node)
+    {
+        var host = node.Description.Hostname;
+        foreach (var found in node.Description.Volumes?.Volumes ?? [])
+            if (found.IsLocal && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } used]
+                && !state.Volumes.StartingWith($"{used.Name}/").Any(row => row.Value.Id == found.Id))
+                yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(used)}",
+                    $"tasks use Docker volume {used.EngineName} on node {used.Hostname}, which may be older after a "
+                    + "restore or an upgrade",
+                    "compare their data; to switch, scale the service to 0 and run swarmnet volume reset "
+                    + $"--node {host} --copy {found.Name} {EngineNames.Arguments(used.Name)}");
+    }
+
+    private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.PlainName);
 }

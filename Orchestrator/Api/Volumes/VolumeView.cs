@@ -1,8 +1,10 @@
+using Orchestrator.Allocation;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Orchestration.Moves;
 using Orchestrator.Store;
 
@@ -12,6 +14,7 @@ namespace Orchestrator.Api.Volumes;
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
+    private readonly InUse _inUse = new(state);
 
     public static ApiException NotFound(string name) =>
         ApiException.Missing($"volume {EngineNames.Plain(name)} not found");
@@ -19,6 +22,11 @@ internal sealed class VolumeView(StateSnapshot state)
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => _users.UsersOf(volume);
 
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);
+
+    public bool IsInUse(Volume volume) => UsersOf(volume).Any() || _inUse.Volumes.ServicesOf(volume).Any();
+
+    public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
+        .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
 
     public string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
         [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];
@@ -52,7 +60,7 @@ internal sealed class VolumeView(StateSnapshot state)
             : volume.IsIncomplete ? VolumeCopyDto.Incomplete
             : volume.IsStale ? VolumeCopyDto.Stale
             : IsMissing(volume) ? VolumeCopyDto.Missing
-            : UsersOf(volume).Any() ? VolumeCopyDto.InUse
+            : IsInUse(volume) ? VolumeCopyDto.InUse
             : VolumeCopyDto.Unused,
         PerNode = volume.IsPerNode,
         Slots = volume.Slots,
@@ -62,5 +70,16 @@ internal sealed class VolumeView(StateSnapshot state)
         Operation = volume.Hold?.Reason,
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
+        Advice = volume.IsActive ? AdviceFor(volume) : null,
     };
+
+    private string? AdviceFor(Volume volume)
+    {
+        var (node, arguments) = (state.Node(volume.NodeId), EngineNames.Arguments(volume.Name));
+        if (IsSuperseded(volume))
+            return VolumeReference.To(volume).SupersededAdvice(volume.Hostname);
+        if (node is null || IsMissing(volume))
+            return VolumeAdvice.Lost(arguments);
+        return node.IsDown && !volume.Slots.IsEmpty ? VolumeAdvice.NodeDown(arguments) : null;
+    }
 }

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
@@ -27,8 +28,8 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
                 $"volume {_shown} has no such copy: see swarmnet volume ls");
-        RequireNoHold(copies);
-        RequireNone(copies.SelectMany(_view.UsersOf));
+        if (copies.Select(new InUse(state).Volumes.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
+            throw ApiException.Conflict(refusal, ErrorCodes.InUse);
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             if (state.Node(copy.NodeId) is not { } host)
                 _draft.Delete(copy);
@@ -65,7 +66,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             ? node.Description.RunsImages
             : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
         var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
-            .Append(_draft.New(name, node, requestId) with { IsStale = true }).Where(copy => Exists(copy.EngineName))
+            .Append(Unrecorded(node, chosen)).Where(copy => Exists(copy.EngineName))
             .Where(copy => chosen.Length > 0
                 ? copy.EngineName == chosen
                 : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
@@ -83,13 +84,20 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
                 : target.IsActive ? [] : Replaceable())
             .Union(active.Where(copy => copy.NodeId == node.Id)).Where(copy => copy.Key != target.Key).ToArray();
         Release(replaced);
-        _draft.Put(target with
+        _draft.PutKeepingGeneration(_draft.WithNextGeneration(target) with
         {
             IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, IsIncomplete = false,
             Warning = "",
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
         });
         return [.. _draft.Changes, .. Evictions(_view.IsMissing(target) ? [.. replaced, target] : replaced)];
+    }
+
+    /// <summary>A row for a copy that was created by hand, or that a restored state does not know.</summary>
+    private Volume Unrecorded(Node node, string engineName)
+    {
+        var row = _draft.New(name, node, requestId) with { IsStale = true };
+        return node.Description.Volumes?.Find(engineName)?.CopyOf == name ? row with { EngineName = engineName } : row;
     }
 
     /// <summary>If some copies are unavailable, the healthy ones of other replicas stay.</summary>

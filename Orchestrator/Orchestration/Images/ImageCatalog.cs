@@ -1,3 +1,4 @@
+using Orchestrator.Allocation;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Registries;
@@ -88,11 +89,7 @@ internal static class ImageCatalog
 
     /// <summary>Every task has a kept revision, so these include the images of all tasks.</summary>
     public static ImmutableArray<string> Needed(StateSnapshot state) =>
-    [
-        .. state.Revisions.Values.Select(revision => revision.Spec)
-            .Concat(state.Services.Values.Select(service => service.Spec))
-            .SelectMany(spec => spec.Template.AllImages()).Distinct(),
-    ];
+        [.. new InUse(state).Images().Select(use => use.Image)];
 
     /// <summary>
     /// The latest pushes of the tags that services run in some pushed version. Removing one would make the next

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Store;
@@ -7,16 +8,11 @@ namespace Orchestrator.Orchestration.Privileges;
 /// <summary>Finds the specs, nodes and other services that the control of a service extends to. Pure.</summary>
 internal static class ServiceReach
 {
-    /// <summary>The current spec, and those that tasks run or will run without a further request.</summary>
-    public static IEnumerable<ServiceSpec> SpecsInUse(StateSnapshot state, Service service)
-    {
-        var numbers = LiveTasks(state, service).Select(task => task.Revision).ToHashSet();
-        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } fallback })
-            numbers.Add(fallback);
-        numbers.Remove(service.TemplateRevision);
-        return numbers.Order().Select(number => state.Revision(service.Id, number)?.Spec).OfType<ServiceSpec>()
-            .Prepend(service.Spec);
-    }
+    /// <summary>The specs in use, and those of tasks that are still stopping.</summary>
+    public static IEnumerable<ServiceSpec> SpecsInUse(StateSnapshot state, Service service) =>
+        InUse.SpecsOf(state, service).Union<ServiceSpec>(
+            LiveTasks(state, service).Where(task => task.Revision != service.TemplateRevision).Select(state.SpecOf),
+            ReferenceEqualityComparer.Instance);
 
     /// <summary>The host access that a task has through its node, and that its spec does not show.</summary>
     public static IEnumerable<HostNeed> NeedsOnNode(StateSnapshot state, ServiceTask task)

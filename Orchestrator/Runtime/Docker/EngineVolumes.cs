@@ -18,12 +18,12 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
     {
         var listed = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
-        return
+        return VolumeIdentityFile.WithinLimit(
         [
             .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(Read)
                 .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
                 .Take(VolumeInventory.MaxVolumes),
-        ];
+        ]);
     }
 
     /// <summary>Volume and log drivers from <c>docker plugin install</c>, which the engine's info leaves out.</summary>
@@ -47,16 +47,19 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     {
         foreach (var volume in task.RequiredVolumes)
             if (await FindAsync(volume.EngineName, ct) is var found && !volume.Matches(found))
-                throw new RuntimeException(RuntimeFailure.NotYet, MissingText(volume, task.NodeId, found is not null));
+                throw new RuntimeException(RuntimeFailure.NotYet, MissingText(volume, task.NodeId, found));
     }
 
-    internal static string MissingText(VolumeReference volume, NodeId node, bool isRecreated)
+    internal static string MissingText(VolumeReference volume, NodeId node, EngineVolume? found)
     {
+        if (volume.IsSuperseded(found))
+            return $"volume {volume.Name} was moved, restored or reset after the cluster backup was taken: "
+                + volume.SupersededAdvice(node.Value);
         var arguments = volume.Name + Namespaces.Flag(EngineNames.NamespaceOf(volume.EngineName));
         return $"volume {EngineNames.Plain(volume.EngineName)} was "
-            + $"{(isRecreated ? "deleted and created again" : "deleted")} on "
-            + $"this node: restore its data, then run swarmnet volume reset --node {node} "
-            + $"{arguments}; or start with an empty volume: swarmnet volume reset {arguments}";
+            + $"{(found is null ? "deleted" : "deleted and created again")} on this node: "
+            + $"{VolumeAdvice.Lost(arguments)}; or, after restoring its data by hand: "
+            + $"swarmnet volume reset --node {node} {arguments}";
     }
 
     /// <summary>Adds a notice to the task if the engine ignores the options of one of its volumes.</summary>
@@ -182,6 +185,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
                 && id.Length <= MaxIdLength ? id : "",
             IsLocal = VolumeDrivers.IsLocal(driver),
             Fingerprint = VolumeDrivers.Fingerprint(driver),
+            Identity = volume.Driver == "local" ? VolumeIdentityFile.Read(volume.Mountpoint) : null,
         };
     }
 }

@@ -38,16 +38,20 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         if (!IsName(name) || !Directory.Exists(DataOf(name)))
             return null;
         var id = ReadId(name);
-        return new EngineVolume { Name = name, Id = id.Length <= MaxIdLength ? id : "", IsLocal = true };
+        return new EngineVolume
+        {
+            Name = name, Id = id.Length <= MaxIdLength ? id : "", IsLocal = true,
+            Identity = VolumeIdentityFile.Read(DataOf(name)),
+        };
     }
 
-    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] :
+    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] : VolumeIdentityFile.WithinLimit(
     [
         .. Directory.EnumerateDirectories(root).Select(path => Path.GetFileName(path)).Where(VolumeInventory.CanList)
             .Select(Find).OfType<EngineVolume>()
             .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
             .Take(VolumeInventory.MaxVolumes),
-    ];
+    ]);
 
     /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
     internal void Require(RuntimeTask task)
@@ -56,8 +60,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
             if (Find(volume.EngineName) is var found && !volume.Matches(found))
             {
                 _changed.Set();
-                throw new RuntimeException(
-                    RuntimeFailure.NotYet, EngineVolumes.MissingText(volume, task.NodeId, found is not null));
+                throw new RuntimeException(RuntimeFailure.NotYet, EngineVolumes.MissingText(volume, task.NodeId, found));
             }
     }
 
