@@ -1,4 +1,5 @@
 using Orchestrator.Agents;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 using Orchestrator.Tests.Builders;
@@ -143,8 +144,8 @@ internal sealed class TaskStory
         Container = call switch
         {
             Step.Prepare => Container ?? new ContainerObservation("c1", View.Task.TaskId, ContainerState.Created),
-            Step.Start => OnStart(Container! with { State = ContainerState.Running, Pid = 7 }),
-            Step.Stop when Container?.State == ContainerState.Running =>
+            Step.Start or RestartTask => OnStart(Container! with { State = ContainerState.Running, Pid = 7 }),
+            Step.Stop or SuspendTask when Container?.State == ContainerState.Running =>
                 Container with { State = ContainerState.Exited, ExitCode = 143, Pid = 0 },
             Step.Remove => null,
             _ => Container,

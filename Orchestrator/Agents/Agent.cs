@@ -59,6 +59,7 @@ public sealed partial class Agent : IDisposable
         var runners = new RunnerTable(context, _calls, new TaskRunnerEvents
         {
             Changed = TaskChanged,
+            SaveNow = () => _file!.Save(),
             StatusChanged = outbox.Put,
             CallFailed = CallFailed,
         });

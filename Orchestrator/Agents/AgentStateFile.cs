@@ -19,6 +19,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly string _path = Path.Combine(agent.Options.DataDirectory, Name);
+    private readonly Lock _saving = new();
     private readonly Signal _changed = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.CreateLogger<AgentStateFile>();
 
@@ -62,11 +63,13 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
         }
     }
 
-    private bool Save()
+    /// <returns>false after a failure, which is logged</returns>
+    public bool Save()
     {
         try
         {
-            agent.Options.Seal.WriteFile(_path, RecordSerializer.Serialize(current()));
+            lock (_saving)
+                agent.Options.Seal.WriteFile(_path, RecordSerializer.Serialize(current()));
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

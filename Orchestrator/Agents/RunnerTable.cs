@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Networking;
@@ -21,10 +22,13 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly Signal _emptied = new(agent.Clock);
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _log = agent.Loggers.CreateLogger<RunnerTable>();
+    private StoppedReads? _stoppedReads;
     private bool _listed;
     private volatile bool _anyShares;
 
     public TaskScratch Scratch => calls.Scratch;
+
+    public StoppedReads StoppedReads => LazyInitializer.EnsureInitialized(ref _stoppedReads, () => new(Records));
 
     public TaskRunner? Find(TaskId task) => _runners.GetValueOrDefault(task);
 
@@ -107,7 +111,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         _anyShares |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
-            HasStrayPredecessor = HasStrayPredecessor,
+            ReasonToWait = ReasonToWait, BeforeRestart = BeforeRestartAsync,
         };
         _runners[task.TaskId] = runner;
         if (!_stop.IsCancellationRequested)
@@ -157,6 +161,28 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
                 runner.Retry();
     }
+
+    private string? ReasonToWait(Assignment task)
+    {
+        if (HasStrayPredecessor(task))
+            return "waiting for the previous task's container to stop";
+        var stopped = task.Shared.FirstOrDefault(
+            shared => Find(shared.TaskId) is { } owner && InPlaceStepper.IsDown(owner.View.Task));
+        return stopped is null ? null : $"waiting for the task of {stopped.Service} to start again";
+    }
+
+    private Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
+    {
+        // Without a pause container, the task gets a new network namespace.
+        foreach (var runner in _anyShares && !task.IsPod ? All() : [])
+            if (runner.View is { Seen.AnyRuns: true, Task: var other } && SharesNetwork(other.Assignment, task.TaskId)
+                && (other.IsPod || !InPlaceStepper.IsDown(other)))
+                runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
+        return StoppedReads.EndAsync(task.Assignment, ct);
+    }
+
+    private static bool SharesNetwork(Assignment task, TaskId owner) =>
+        RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == owner && source.Dependency.Network);
 
     /// <summary>
     /// The managers do not wait for a task that they know as ended. Its container may run nevertheless, after

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -106,7 +107,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private SemaphoreSlim GateOf(Step.Call call) => call switch
     {
         Step.Prepare => _prepares,
-        Step.Stop or StopSidecar => _stops,
+        Step.Stop or StopSidecar or SuspendTask => _stops,
         _ => _changes,
     };
 
@@ -114,6 +115,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         Step.Prepare => PrepareLimit,
         Step.Stop stop => stop.Grace + ChangeLimit,
+        SuspendTask => task.Grace + ChangeLimit,
         StopSidecar => GracefulStop.RestartGrace(task) + ChangeLimit,
         Step.Inspect => InspectLimit,
         _ => ChangeLimit,
@@ -140,6 +142,12 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             case StopSidecar stop:
                 if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } sidecar)
                     await _graceful.RunAsync(task, [sidecar], GracefulStop.RestartGrace(task), ct);
+                return null;
+            case SuspendTask suspend:
+                await SuspendAsync(task, suspend, ct);
+                return null;
+            case RestartTask:
+                await RestartAsync(task, ct);
                 return null;
             case Step.Remove when task.IsPod:
                 // The pause container last: the others use its namespaces.
@@ -219,6 +227,32 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             await _graceful.RunAsync(task, await _pods.ListAsync(task, ct), stop.Grace, ct);
         else if (await agent.Runtime.InspectAsync(stop.ContainerId, ct) is { } container)
             await _graceful.RunAsync(task, [container], stop.Grace, ct);
+    }
+
+    private async Task SuspendAsync(TaskRecord task, SuspendTask suspend, CancellationToken ct)
+    {
+        if (task.IsPod && !suspend.Unhealthy)
+            await _graceful.RunAsync(
+                task, (await _pods.ListAsync(task, ct)).Where(one => one.Member != PodRole.Pause), task.Grace, ct);
+        else if (await agent.Runtime.InspectAsync(task.ContainerId, ct) is { } main)
+            await _graceful.RunAsync(task, [main], task.Grace, ct);
+    }
+
+    private async Task RestartAsync(TaskRecord task, CancellationToken ct)
+    {
+        // Its secrets and networks are gone, and the managers may have replaced it.
+        if (task.Boot != agent.Uptime().Boot)
+            throw new RuntimeException(RuntimeFailure.Rejected, "ended by a shutdown of the host");
+        if (task.IsPod)
+        {
+            var pod = new PodView(task, ContainerFinding.Absent with { Members = await _pods.ListAsync(task, ct) });
+            if (pod.Pause?.State != ContainerState.Running)
+                throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
+            foreach (var (spec, record, _) in pod.Members.Where(member => member.IsSidecar && !member.IsRunning))
+                await StartMemberAsync(task.Assignment, new(spec.Name, record.ContainerId, IsRestart: true), ct);
+        }
+        await BeforeStartAsync(task.Assignment, member: null, ct);
+        await agent.Runtime.RestartAsync(task.ContainerId, ct);
     }
 
     private static RuntimeTask Named(string member, Func<RuntimeTask> work)
@@ -317,7 +351,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         }
     }
 
-    private static ImmutableArray<SharedSource> SourcesOf(Assignment task)
+    public static ImmutableArray<SharedSource> SourcesOf(Assignment task)
     {
         if (task.Shared.IsEmpty)
             return [];

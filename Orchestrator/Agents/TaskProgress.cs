@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -36,7 +37,10 @@ public static class TaskProgress
     public static TaskAndContainer Took(TaskAndContainer view, Step.Report report)
     {
         Invariant.Require(report.Status.State >= view.Task.Status.State, "an observed state never goes back");
-        return view with { Task = view.Task with { Status = report.Status with { Notice = view.Task.Notice } } };
+        var task = view.Task.WithStatus(report.Status);
+        if (report.RestartAt is not null)
+            task = task with { RestartAt = report.RestartAt, ShortRuns = report.ShortRuns ?? task.ShortRuns };
+        return view with { Task = task };
     }
 
     /// <summary>While it is stopped for an answer, later ones do not count.</summary>
@@ -51,7 +55,8 @@ public static class TaskProgress
     /// <summary>Before a call is made: what must be known even when the daemon dies during it.</summary>
     public static TaskAndContainer Begin(TaskAndContainer view, Step.Call call) => call switch
     {
-        Step.Stop { Unhealthy: true } => view with { Task = view.Task with { Unhealthy = true } },
+        Step.Stop { Unhealthy: true } or SuspendTask { Unhealthy: true } =>
+            view with { Task = view.Task with { Unhealthy = true } },
         Step.Stop { Ending: { } ending } => view with { Task = PodProgress.End(view.Task, ending) },
         _ => view,
     };
@@ -78,7 +83,7 @@ public static class TaskProgress
             };
         // A look between two tries of something else does not make the next pause shorter.
         var isBetween = call is Step.Inspect or Step.Locate
-            && (view.Task.Status.State < TaskState.Running || view.Task.Unhealthy);
+            && (view.Task.Status.State < TaskState.Running || view.Task.Unhealthy || InPlaceStepper.IsDown(view.Task));
         var task = view.Task with { Failures = isBetween ? view.Task.Failures : 0, RetryAt = null };
         if (call is Step.Prepare)
             task = task.Prepared(found?.Notice ?? "");
@@ -89,7 +94,8 @@ public static class TaskProgress
             Step.Start => new TaskAndContainer(task with { Started = true }, ContainerFinding.Unknown),
             Step.Stop => new TaskAndContainer(task with { Stopped = true }, ContainerFinding.Unknown),
             StartMember start => new TaskAndContainer(PodProgress.Started(task, start.Name), ContainerFinding.Unknown),
-            StopSidecar => new TaskAndContainer(task, ContainerFinding.Unknown),
+            RestartTask => new TaskAndContainer(InPlaceStepper.Restarted(task), ContainerFinding.Unknown),
+            StopSidecar or SuspendTask => new TaskAndContainer(task, ContainerFinding.Unknown),
             Step.Remove => new TaskAndContainer(task, ContainerFinding.Absent),
             _ => throw new UnreachableException($"unknown call: {call}"),
         };
@@ -106,13 +112,13 @@ public static class TaskProgress
         {
             // The pod's other containers have to stop first. NotFound is final, although a dead one is still listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
-                when call is Step.Start or StartMember && view.Task.IsPod => new TaskAndContainer(
+                when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
                     PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error.Message, moment.Now)),
                     ContainerFinding.Unknown),
             RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod =>
                 view with { Seen = ContainerFinding.Absent },
-            RuntimeFailure.Rejected when call is Step.Prepare or Step.Start && !view.Task.Dropped =>
-                view with { Task = view.Task with { Status = TaskEnd.Refused(view.Task, error.Message, moment.Now) } },
+            RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
+                view with { Task = view.Task.WithStatus(TaskEnd.Refused(view.Task, error.Message, moment.Now)) },
             _ => Again(view, call, error, moment),
         };
 
@@ -124,12 +130,13 @@ public static class TaskProgress
             Failures = failures,
             RetryAt = moment.Now + Retry.Delay(failures, moment.Chance),
         };
-        var blocks = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } && !task.Dropped;
+        var blocks = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
+            && !task.Dropped;
         return new TaskAndContainer(
             blocks && task.Status.Error != error.Message
                 ? task with { Status = task.Status with { Error = error.Message } }
                 : task,
-            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar
+            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask
                 ? ContainerFinding.Unknown
                 : view.Seen);
     }

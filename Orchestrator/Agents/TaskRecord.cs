@@ -1,6 +1,7 @@
 using MessagePack;
 using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
+using Orchestrator.Model.Options;
 using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents;
@@ -62,6 +63,17 @@ public sealed record TaskRecord
     /// <summary>Null for a task with one container, and until a pod's first inspection.</summary>
     [Key(17)] public PodRecord? Pod { get; init; }
 
+    /// <summary>When the stopped containers start again; null unless a restart is pending.</summary>
+    [Key(18)] public DateTimeOffset? RestartAt { get; init; }
+
+    /// <summary>Consecutive short runs of the main container, which lengthen the delay of its restart.</summary>
+    [Key(19)] public int ShortRuns { get; init; }
+
+    /// <summary>The main container was restarted, and has not been ready since.</summary>
+    [Key(20)] public bool IsWarmingUp { get; init; }
+
+    public bool IsStarting => IsWarmingUp || Status.State < TaskState.Running;
+
     public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
 
     public TaskId TaskId => Assignment.TaskId;
@@ -101,11 +113,26 @@ public sealed record TaskRecord
     /// <summary>
     /// As an agent takes it up after its own start. What it has saved may be older than its end by a moment, in which
     /// the task was told to stop, and replaced: so one that had not started waits for the managers, who tell all anew.
+    /// An exclusive task also waits for them before a restart in place.
     /// </summary>
     public TaskRecord AfterRestart() =>
-        Status.State <= TaskState.Starting && Assignment.Desired is TaskState.Running or TaskState.Complete
+        Assignment.Desired is TaskState.Running or TaskState.Complete && (Status.State <= TaskState.Starting
+            || ((Status.Suspension is not null || Assignment.InPlaceRestart is not null)
+                && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels)))
             ? this with { Assignment = Assignment with { Desired = TaskState.Ready } }
             : this;
+
+    /// <summary>Carries over the fields that every later status has.</summary>
+    public TaskRecord WithStatus(TaskStatus next) => this with
+    {
+        Status = next with
+        {
+            Notice = Notice,
+            Suspension = next.Suspension ?? Status.Suspension,
+            Restarts = Math.Max(next.Restarts, Status.Restarts),
+        },
+        IsWarmingUp = IsWarmingUp && !next.Serves,
+    };
 
     /// <summary>The managers' newest word. What they want and what they know only grows.</summary>
     public TaskRecord Merge(Assignment wanted) => this with
@@ -141,6 +168,8 @@ public sealed record TaskRecord
         || (Status.State == known.State
             && Status.Error == known.Error
             && Status.Message == known.Message
+            && Status.Suspension == known.Suspension
+            && Status.Restarts == known.Restarts
             && Status.Detected == known.Detected
             && Status.Container == known.Container
             && Status.Containers.SequenceEqual(known.Containers));

@@ -1,3 +1,4 @@
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
@@ -30,8 +31,10 @@ internal sealed class TaskRunner(
 
     public TaskId TaskId { get; } = first.Task.TaskId;
 
-    /// <summary>Checked before the container is started.</summary>
-    public required Func<Assignment, bool> HasStrayPredecessor { get; init; }
+    /// <summary>Checked before the container is started; null if nothing is in the way.</summary>
+    public required Func<Assignment, string?> ReasonToWait { get; init; }
+
+    public required Func<TaskRecord, CancellationToken, Task> BeforeRestart { get; init; }
 
     public TaskAndContainer View
     {
@@ -132,8 +135,14 @@ internal sealed class TaskRunner(
                 Update(view => PodProgress.Inspected(view, containers, agent.Moment));
                 return;
             }
-            if (call is Step.Start or StartMember { IsRestart: false } && HasStrayPredecessor(task.Assignment))
-                throw new RuntimeException(RuntimeFailure.NotYet, "waiting for the previous task's container to stop");
+            if (call is Step.Start or StartMember { IsRestart: false } or RestartTask
+                && ReasonToWait(task.Assignment) is { } reason)
+                throw new RuntimeException(RuntimeFailure.NotYet, reason);
+            // The next daemon must know why the container has stopped or started, and may have no manager to ask.
+            if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
+                events.SaveNow();
+            if (call is RestartTask)
+                await BeforeRestart(task, giveUp.Token);
             var found = await calls.MakeAsync(task, call, giveUp.Token);
             Update(view => TaskProgress.Succeed(view, call, found));
         }
@@ -171,9 +180,9 @@ internal sealed class TaskRunner(
                 (_hinted, _lookedAt) = (false, agent.Now);
             if (call is Step.Prepare or StopSidecar)
                 _preparing = giveUp;
-            if (call is Step.Start or StartMember)
+            if (call is Step.Start or StartMember or RestartTask)
                 _starting = giveUp;
-            if (call is Step.Inspect or InspectPod
+            if (call is Step.Inspect or InspectPod or SuspendTask
                 || (call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task)))
                 _delayingFence = giveUp;
             EndWaits();
@@ -255,6 +264,9 @@ internal sealed record TaskRunnerEvents
 {
     /// <summary>What is on disk is out of date.</summary>
     public required Action Changed { get; init; }
+
+    /// <summary>Writes the tasks to disk before it returns.</summary>
+    public Action SaveNow { get; init; } = static () => { };
 
     public required Action<TaskId, TaskStatus> StatusChanged { get; init; }
 

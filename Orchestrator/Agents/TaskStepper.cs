@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Agents.Pods;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -37,7 +38,9 @@ public static class TaskStepper
     public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
     {
         var step = Decide(task, seen, now);
-        if (task.IsPod)
+        if (InPlaceStepper.Decide(task, seen, step, now) is { } inPlace)
+            step = inPlace;
+        else if (task.IsPod)
             step = PodStepper.Decide(task, seen, step, now);
         return step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.LongestPause
             ? new Step.Wait(retry)
@@ -101,7 +104,7 @@ public static class TaskStepper
     /// drops them when it hears the stop signal. Requests through a proxy get the stop grace period.
     /// </summary>
     /// <returns>null when it may stop</returns>
-    private static Step? Drain(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    internal static Step? Drain(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
     {
         if (seen.Container.Pid == 0 || !MayDrain(task, now))
             return null;
@@ -180,17 +183,17 @@ public static class TaskStepper
         if (task.Unhealthy || task.Lifeless.Length > 0 || running.Health == ContainerHealth.Unhealthy)
             return LeaveRotation(task, now) ?? Stop(task) with { Unhealthy = true };
         if (running is { Pid: 0, StartedAt: null }
-            && (task.Status.State < TaskState.Running || PortDetector.IsActive(task)
+            && (task.IsStarting || PortDetector.IsActive(task)
                 || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel)))
             return Look(task); // known from a list, which does not tell whether it listens, or whom to ask
         var question = QuestionTo(task, seen, now);
         if (question is not null && seen.ProbedAt is null)
             return question;
-        var isAwaited = !task.IsReady && HasReadyProbe(task) && task.Status.State < TaskState.Running;
+        var isAwaited = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
         var state = running.Health == ContainerHealth.Starting || question is not null || isAwaited
             ? TaskState.Starting
             : TaskState.Running;
-        if (state < task.Status.State)
+        if (state < task.Status.State && !task.IsWarmingUp)
             return new Step.Wait(null);
         var known = task.Status;
         var status = new TaskStatus
@@ -207,10 +210,20 @@ public static class TaskStepper
                 // A list of containers tells less than a look at one: what it leaves out is still so.
                 ContainerId = running.ContainerId, Pid = running.Pid > 0 ? running.Pid : known.Container?.Pid ?? 0,
             },
+            Suspension = known.Suspension,
+            Restarts = known.Restarts,
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
             // Others send no new connections to one that runs with an error.
             Error = task.Unready.Length > 0 ? $"not ready: {task.Unready}" : "",
         };
+        // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
+        if (state < known.State)
+            status = status with
+            {
+                State = known.State,
+                Timestamp = known.Timestamp,
+                Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
+            };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
         if (status.State != known.State || !task.IsKnownAs(status))
             return new Step.Report(status);
@@ -246,7 +259,7 @@ public static class TaskStepper
         var running = seen.Container;
         var age = now - StartOf(task, running);
         if (seen.Answers || running.Pid == 0 || running.Health != ContainerHealth.None
-            || task.Status.State >= TaskState.Running || age < TimeSpan.Zero
+            || !task.IsStarting || age < TimeSpan.Zero
             || !LocalPorts.IsForItself(task.Assignment) || HasReadyProbe(task))
             return null;
         ImmutableArray<uint> published =
@@ -341,7 +354,14 @@ public abstract record Step
     public sealed record Locate : Call;
 
     /// <summary>Take over this status and tell the managers.</summary>
-    public sealed record Report(TaskStatus Status) : Step;
+    public sealed record Report(TaskStatus Status) : Step
+    {
+        /// <summary>If not null, the next <see cref="TaskRecord.RestartAt"/>.</summary>
+        public DateTimeOffset? RestartAt { get; init; }
+
+        /// <summary>If not null, the next <see cref="TaskRecord.ShortRuns"/>.</summary>
+        public int? ShortRuns { get; init; }
+    }
 
     /// <summary>Nothing to do until something happens, or until that moment.</summary>
     public sealed record Wait(DateTimeOffset? Until) : Step

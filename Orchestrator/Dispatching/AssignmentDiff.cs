@@ -10,14 +10,17 @@ namespace Orchestrator.Dispatching;
 
 /// <summary>
 /// What a node's agent has been told: its tasks as they were then. What a task runs never changes and its status comes
-/// from the agent itself, so only the desired state and the port detection can differ. The stop grace period is sent
-/// with them.
+/// from the agent itself, so only the desired state, the suspension and the port detection can differ. The stop grace
+/// period is sent with them.
 /// </summary>
 /// <param name="Tasks">of the node</param>
 /// <param name="Held">those that were told to run on, whatever was wanted of them</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
 {
     public static AssignmentView Nothing { get; } = new(TaskMap.Empty, []);
+
+    /// <summary>The cluster's log format then. A higher one can change how running tasks are supervised.</summary>
+    public int Level { get; init; }
 
     /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
     public SortedMap<PortDetection> Detection { get; init; } = SortedMap<PortDetection>.Empty;
@@ -54,16 +57,18 @@ internal static class AssignmentDiff
         var held = view.Held;
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
         var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
-        var (detection, redetected) = DetectionOf(view, state, tasks);
-        if (redetected.Count > 0)
-            changed = changed.Union(redetected).Order(StringComparer.Ordinal);
+        var (detection, outdated) = DetectionOf(view, state, tasks);
+        if (view.Level != state.Level)
+            outdated = outdated.Union(view.Tasks.Keys);
+        if (outdated.Count > 0)
+            changed = changed.Union(outdated).Order(StringComparer.Ordinal);
         // What is held may be let go without a change.
         foreach (var key in held.IsEmpty ? changed : changed.Union(held).Order(StringComparer.Ordinal))
         {
             var told = ToldOf(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
             var task = tasks.GetValueOrDefault(key);
             var runsOn = task is not null && IsToStop(task) && isHeld(task.Id);
-            var hasNews = redetected.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
+            var hasNews = outdated.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
                 || (task?.Suspension is not null && runsOn != view.Held.Contains(key));
             held = runsOn ? held.Add(key) : held.Remove(key);
             if (task is null && told is not null)
@@ -81,8 +86,8 @@ internal static class AssignmentDiff
                 });
             }
         }
-        return new AssignmentDelta(
-            put.ToImmutable(), removed.ToImmutable(), new AssignmentView(tasks, held) { Detection = detection });
+        var next = new AssignmentView(tasks, held) { Detection = detection, Level = state.Level };
+        return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
     }
 
     /// <summary>A task whose suspension has begun has no connections left to wait for.</summary>
@@ -182,7 +187,9 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            ServiceLabels = spec.Labels,
+            // An older leader would replace the task in the belief that its node has fenced it.
+            ServiceLabels = state.Level >= Formats.DataSafety ? Exclusiveness.RequestedLabels(spec) : spec.Labels,
+            InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
             Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
             NodeId = node,

@@ -1,4 +1,5 @@
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Model;
 
@@ -13,6 +14,27 @@ public static class Exclusiveness
 
     /// <summary>For a node that is busy when the time has come, beside the grace period of the stop.</summary>
     public static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
+
+    /// <summary>Two tasks of a slot must never run at once, with or without a fence.</summary>
+    public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
+
+    /// <summary>The user has asked for the fence.</summary>
+    public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsImplied(spec);
+
+    /// <summary>The labels without a fence that the user has not asked for.</summary>
+    public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
+        IsImplied(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
+
+    public static bool IsStatefulSet(ServiceSpec spec) => spec.Labels.TryGetValue(WorkloadLabels.Origin, out var origin)
+        && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Clients before 0.4 make every StatefulSet without a claim exclusive. Later ones always give such a set
+    /// <see cref="ServiceOptions.Reschedule"/>.
+    /// </summary>
+    private static bool IsImplied(ServiceSpec spec) => IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
+        && !spec.Template.AllMounts().Any(
+            mount => mount is { Type: MountType.Volume, Volume: null or { Driver: null } });
 
     internal static string? Conflict(ServiceSpec spec) =>
         spec.Update?.Order == UpdateOrder.StartFirst ? StartFirstError("UpdateConfig")

@@ -59,7 +59,8 @@ internal static class Reaper
     {
         if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsOnStandby(task))
             return false;
-        if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status })
+        if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
+            || PodIdentity.AwaitsNode(plan.State, task))
             return false;
         var patience = Defaults.OrphanAfter;
         if (task.Desired <= TaskState.Complete && plan.State.Service(task.ServiceId) is { } service)

@@ -53,7 +53,7 @@ internal static class Restarts
                 + (succeeded ? AfterSuccess(asked) : Delay(asked, IsBounded(policy) ? 1 : failures, ended.Id)),
             Failures = failures,
             Attempts = attempts.Add(end),
-            Failed = ended.Run == 0 ? 0 : (ended.Restart?.Failed ?? 0) + 1,
+            Failed = ended.Run == 0 ? 0 : (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1,
         };
     }
 

@@ -53,7 +53,7 @@ internal static class TemplateIdentity
 
     private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
     {
-        var labels = StringMap.Empty.AddRange(spec.Labels.Where(label =>
+        var labels = StringMap.Empty.AddRange(Exclusiveness.RequestedLabels(spec).Where(label =>
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
         return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }

@@ -40,7 +40,7 @@ public sealed record SinkContainer
             && (task.Started || state is TaskState.Running or TaskState.Complete or TaskState.Failed))
             yield return (
                 Of(task.Assignment, task.ContainerId, PodOptions.MainName.Read(task.Assignment.ServiceLabels)),
-                $"{state}");
+                $"{state} {task.Status.Restarts} {task.Status.Suspension?.Number} {task.Status.Container?.Pid}");
         foreach (var member in task.Status.Containers)
             if (member is { ContainerId.Length: > 0, State: not PodContainerState.Waiting })
                 yield return (

@@ -4,7 +4,7 @@ using Orchestrator.Runtime;
 
 namespace Orchestrator.Agents.Streams;
 
-/// <summary>Reads the log of an init container or sidecar, and follows it through its restarts.</summary>
+/// <summary>Reads the log of one of a task's containers, and follows it through its restarts.</summary>
 internal sealed class MemberLogReader(AgentContext agent, RunnerTable runners)
 {
     /// <summary>Only while a followed container does not run. A check needs no runtime call.</summary>
@@ -31,15 +31,7 @@ internal sealed class MemberLogReader(AgentContext agent, RunnerTable runners)
                 && await agent.Runtime.InspectAsync(status.ContainerId, ct) is { } container)
             {
                 found = true;
-                var began = agent.Now;
-                await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
-                {
-                    await output.WriteAsync(line with { TaskId = task, Container = name }, ct);
-                    if (line.Stream != LogStream.System && !(options.Since > line.Timestamp))
-                        options = options with { Since = line.Timestamp.AddTicks(1) };
-                }
-                // A restarted container still has its earlier lines, also those that the tail left out.
-                options = options with { Tail = -1, Since = options.Since ?? (options.Tail < 0 ? null : began) };
+                options = await CopyAsync(container with { TaskId = task, Member = name }, options, output, ct);
             }
             read = status;
             if (!options.Follow || taskStatus.State.IsTerminal())
@@ -47,5 +39,38 @@ internal sealed class MemberLogReader(AgentContext agent, RunnerTable runners)
             await Task.Delay(CheckInterval, agent.Clock, ct);
         }
         return found;
+    }
+
+    public async Task ReadMainAsync(
+        ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        options = await CopyAsync(container, options, output, ct);
+        while (options.Follow && runners.Find(container.TaskId)?.View is { } view
+            && (view.Task.Status.Suspension is not null || view.Task.Assignment.InPlaceRestart is not null))
+            if (view.Seen is ContainerFinding.Seen { Container: var latest } && latest.StartedAt != container.StartedAt)
+                options = await CopyAsync(container = latest, options, output, ct);
+            else if (view.Task.Status.State.IsTerminal())
+                return;
+            else
+                await Task.Delay(CheckInterval, agent.Clock, ct);
+    }
+
+    /// <returns>the options for the lines of the container's next run</returns>
+    private async Task<LogOptions> CopyAsync(
+        ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        var (began, since) = (agent.Now, options.Since);
+        await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
+        {
+            await output.WriteAsync(
+                container.Member.Length == 0
+                    ? line
+                    : line with { TaskId = container.TaskId, Container = container.Member },
+                ct);
+            if (line.Stream != LogStream.System && !(since > line.Timestamp))
+                since = line.Timestamp.AddTicks(1);
+        }
+        // A restarted container still has its earlier lines, also those that the tail left out.
+        return options with { Tail = -1, Since = since ?? (options.Tail < 0 ? null : began) };
     }
 }

@@ -27,6 +27,8 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
             (stream, ct) => EngineRelay.RunAsync(docker.Client, stream, ct),
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
+        ResticStreamRequest { Operation: ResticOperation.BackUpStopped, Volume: { } volume } restic => (stream, ct) =>
+            runners.StoppedReads.RunAsync(volume.EngineName, life => _restic.ServeAsync(restic, stream, life), ct),
         ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
         VolumeTransferStreamRequest transfer => _transfers.For(transfer),
         AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>

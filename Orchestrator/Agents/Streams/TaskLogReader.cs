@@ -95,8 +95,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         if (await FindAsync(task, options.Follow, ct) is not { } container
             || (isPod && container.State == ContainerState.Created))
             return false;
-        await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
-            await output.WriteAsync(line, ct);
+        await _members.ReadMainAsync(container, options, output, ct);
         return true;
     }
 

@@ -37,7 +37,7 @@ internal static class Suspensions
     public static ImmutableArray<Change> EndUsers(
         StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now) =>
     [
-        .. copies.Where(copy => copy.Hold is not null)
+        .. copies.Where(copy => copy.Hold is { StopsTasks: true })
             .SelectMany(copy => WantedUsersOf(state, copy).Where(IsStaying).Select(task => Evicted(task, copy, now)))
             .DistinctBy(task => task.Id).Select(Change.Update),
     ];

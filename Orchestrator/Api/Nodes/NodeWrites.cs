@@ -81,6 +81,9 @@ internal static class NodeWrites
         if (node.Status.State == NodeState.Unknown && running.Length > 0)
             throw ApiException.Bad($"node {node.Id} is not down and can't be removed: its state is still unknown. "
                 + "Wait until it is down, or use --force if you are sure that the host is powered off");
+        if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
+            throw ApiException.Bad($"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
+                + "Bring the node back, or use --force if you are sure that the host is powered off");
         if (running.FirstOrDefault(task => NodeFitness.MayRunOn(state, task)) is { } exclusive)
             throw ApiException.Bad(
                 $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Manifests.Translation;
 
@@ -63,9 +64,11 @@ internal static class WorkloadModes
         options.Set(IdentityOptions.Subdomain, spec["serviceName"].Text, spec["serviceName"]);
         if (spec["podManagementPolicy"].Text != "Parallel")
             options.Set(IdentityOptions.Ordered, "true", spec);
-        // A bound replica cannot start elsewhere anyway, and fencing would stop it whenever the managers are down.
-        if (!workload.IsBound)
-            options.Set(ServiceOptions.Exclusive, "true", spec);
+        if (workload.IsBound)
+            return;
+        // Only a fenced pod is known to have stopped. The option also tells a requested fence from an implied one.
+        var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
+        options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }
 
     private static UpdateConfigDto Update(Workload workload)
@@ -102,6 +105,9 @@ internal static class WorkloadModes
         var isPod = workload.Source.Kind == "Pod";
         workload.Service.TaskTemplate!.RestartPolicy =
             new RestartPolicyDto { Condition = isPod && restart.Text == "Never" ? "none" : "on-failure" };
+        if (restart.Text == "OnFailure" && workload.Pod["volumes"].Items.Any(
+            volume => volume["emptyDir"].Exists || volume["ephemeral"].Exists))
+            options.Set(WorkloadLabels.RestartsOnFailure, "true", restart);
         var parallelism = spec["parallelism"].Number ?? 1;
         var completions = spec["completions"].Number ?? parallelism;
         if (parallelism == 0)

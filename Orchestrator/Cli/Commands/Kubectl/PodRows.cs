@@ -116,6 +116,7 @@ internal static class PodRows
         _ when HasEnded(task) => "Error",
         _ when !IsWanted(task) => "Terminating",
         "new" or "allocated" or "pending" => "Pending",
+        _ when task.Status.Err?.StartsWith("restarting: ", StringComparison.Ordinal) == true => "CrashLoopBackOff",
         "running" => "Running",
         "starting" => InitProgress(task) ?? "Running",
         _ when followsFailure && task.DesiredState == "ready" => "CrashLoopBackOff",
