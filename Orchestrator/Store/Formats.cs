@@ -90,6 +90,7 @@ public static class Formats
 
     internal static int OfNode(Node node) => node switch
     {
+        { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Gateway,
         { Tls: not null } => Teams,
         { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Volumes,
@@ -106,7 +107,7 @@ public static class Formats
 
     internal static int OfVolume(Volume volume) => volume switch
     {
-        { Hold: { MaxDowntime: not null } or { IsBroken: true } } => DataSafety,
+        { Hold: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => DataSafety,
         { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Pods,
         _ => Volumes,
     };
