@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api;
 using Orchestrator.Api.Volumes.Moves;
@@ -139,8 +140,8 @@ public sealed class VolumeMoveTests
         var agent = Cluster.Create("agent", Named("data"), change: spec => spec with { Mode = new() { Kind = ModeKind.Global } });
         var (operation, draft) = (new VolumeMove { Id = "operation" }, new VolumeDraft(Cluster.State, Cluster.Plane.Now));
         var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = operation.Id, Reason = "held", StopsTasks = true };
-        var evictions = VolumeHolds.Place(Cluster.State, draft, [CopyOnA()], hold, Cluster.Plane.Now);
-        Cluster.Plane.Apply([Change.Create(operation), .. draft.Changes, .. evictions]);
+        var stop = VolumeHolds.Stop(Cluster.State, draft, [CopyOnA()], hold, StopPurpose.VolumeCopy, Cluster.Plane.Now);
+        Cluster.Plane.Apply([Change.Create(operation), .. draft.Changes, .. stop.Changes]);
         Cluster.Set(NodeState.Unknown, "a");
         Assert.That(VolumeHolds.AreUsersStopped(Cluster.State, CopyOnA()), Is.False);
         Cluster.Set(NodeState.Ready, "a");

@@ -8,11 +8,13 @@ public static class Draining
 {
     private static readonly ImmutableArray<string> Labels = [LabelNames.DrainDeadline, LabelNames.MoveVolumes];
 
-    public static TimeSpan DeadlineOf(Node node) =>
+    public static TimeSpan DeadlineOf(Node node) => ExplicitDeadlineOf(node) ?? Defaults.DrainDeadline;
+
+    public static TimeSpan? ExplicitDeadlineOf(Node node) =>
         node.Spec.Labels.TryGetValue(LabelNames.DrainDeadline, out var text)
         && DurationSyntax.TryParse(text, out var time)
             ? time
-            : Defaults.DrainDeadline;
+            : null;
 
     /// <summary>
     /// Identifies the request to move the node's volumes; null unless the node is drained with them. Each new value

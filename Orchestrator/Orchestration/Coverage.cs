@@ -40,7 +40,8 @@ internal static class Coverage
             if (plan.State.Node(only) is not { } node)
                 plan.Desire(task, TaskState.Remove); // nothing else would ever clear its history away
             else if (task.Desired <= TaskState.Complete && !Restarts.IsLast(plan.State, task)
-                && PlacementFit.ReasonAgainst(node, spec) is { } reason && !NodeFitness.LeavesLast(plan.State, task))
+                && PlacementFit.ReasonAgainst(node, spec) is { } reason && !NodeFitness.LeavesLast(plan.State, task)
+                && !NodeFitness.WaitsForBudget(plan, task))
                 plan.Dismiss(task, reason);
         }
     }

@@ -59,7 +59,9 @@ public sealed class NodeController : IController
         {
             Reason = $"node {node.Description.Hostname} is drained", At = context.Now, Gentle = true, Drains = true,
         };
-        return tasks.Where(task => task is { Eviction: null, OnlyNode: null, Status.State: TaskState.Running }
+        // A global service's task needs the mark only to count the deadline that may override its budget.
+        return tasks.Where(task => task is { Eviction: null, Status.State: TaskState.Running }
+                && (task.OnlyNode is null || NodeFitness.IsProtected(context.State, task))
                 && NodeFitness.IsDrained(context.State, task))
             .Select(task => Change.Update(task.Evicted(eviction))).Concat(kept);
     }

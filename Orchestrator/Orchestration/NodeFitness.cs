@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
@@ -25,7 +26,38 @@ internal static class NodeFitness
     /// </summary>
     public static bool MustLeave(TaskPlan plan, ServiceTask task) =>
         !MayRunOn(plan.State, task) && ((task.OnlyNode is null && IsLostForLong(plan, task))
-            || (IsDrained(plan.State, task) && !MayTakeItsTime(plan, task)));
+            || (IsDrained(plan.State, task) && !MayTakeItsTime(plan, task) && !WaitsForBudget(plan, task)));
+
+    /// <summary>
+    /// The task on a drained node keeps running for its budget. It would be missing for as long as the drain lasts, so
+    /// only a deadline that the user has set overrides the budget.
+    /// </summary>
+    public static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
+    {
+        var state = plan.State;
+        if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task) || IsLost(state, task))
+            return false;
+        if (task.Eviction?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!) is { } deadline)
+        {
+            if (deadline <= plan.Now)
+                return false;
+            plan.WakeAt(deadline);
+        }
+        return StaysWithOwner(state, task) || (IsProtected(state, task) && !plan.Admits(task, StopPurpose.Eviction));
+    }
+
+    /// <summary>Among the task and its sidecars, one has a budget and one is bound to the node by its data.</summary>
+    public static bool IsProtected(StateSnapshot state, ServiceTask task)
+    {
+        ServiceTask[] together = [.. AvailabilityGate.WithSidecars(state, [task])];
+        return together.Any(one => AvailabilityGate.HasBudget(state, one))
+            && together.Any(one => VolumeFailover.IsPinned(state, one));
+    }
+
+    /// <summary>A protected task's sidecar stops with it, unless that task <see cref="LeavesLast"/>.</summary>
+    public static bool StaysWithOwner(StateSnapshot state, ServiceTask task) =>
+        AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
+            !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));
 
     /// <summary>Nothing waits for the node any more.</summary>
     private static bool IsLostForLong(TaskPlan plan, ServiceTask task)
@@ -69,7 +101,6 @@ internal static class NodeFitness
 
     /// <summary>
     /// A global service's task stays on a drained node until the other tasks there have ended, since they may need it.
-    /// The drain deadline limits those tasks, and thereby this one.
     /// </summary>
     public static bool LeavesLast(StateSnapshot state, ServiceTask task) =>
         IsGlobal(task) && task.Status.State == TaskState.Running && IsDrained(state, task) && !IsLost(state, task)

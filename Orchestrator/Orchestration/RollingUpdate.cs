@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
@@ -44,29 +45,32 @@ internal static class RollingUpdate
         if (plan.IsOrdered && Scaling.IsRemoving(plan))
             room = 0;
         var followed = new HashSet<TaskSlot>();
+        var forecast = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, leaving, successors));
         // Slots that do not run lose nothing: they go first.
         foreach (var task in leaving.OrderBy(Runs).ThenBy(task => task.Eviction?.At)
             .ThenBy(task => plan.IsOrdered ? -task.Slot : task.Slot))
         {
             var slot = progress.SlotOf(task);
+            if (task is { OnlyNode: not null, Eviction.Drains: true })
+                continue; // Coverage stops it
             // The task's volume is on the drained node, so there is no successor to wait for.
             if (task.Eviction is { Drains: true } && NodeFitness.IsDrained(plan.State, task)
-                && VolumeFailover.IsPinned(plan.State, task) && HasBudget(plan, task))
+                && VolumeFailover.IsPinned(plan.State, task))
             {
-                plan.Desire(task, TaskState.Shutdown);
-                if (!successors.ContainsKey(slot) && followed.Add(slot))
+                if (!NodeFitness.StaysWithOwner(plan.State, task) && plan.TryStop(task, StopPurpose.Eviction)
+                    && !successors.ContainsKey(slot) && followed.Add(slot))
                     plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
                 continue;
             }
             if (successors.TryGetValue(slot, out var successor))
             {
                 if (released.Contains(task.Id))
-                    plan.Desire(task, TaskState.Shutdown);
+                    StopFor(plan, progress, task, successor);
                 else
                     HandOver(plan, progress, task, successor);
                 continue;
             }
-            if (!progress.IsOutdated(task) && progress.StopsFirst(task) && !HasBudget(plan, task))
+            if (room > 0 && progress.StopsFirst(task) && !plan.Admits(task, progress.PurposeOf(task), forecast.Value))
                 continue;
             var losesNothing = task.Status.State != TaskState.Running && progress.IsOutdated(task) && !hasCanaryLimit;
             if (followed.Contains(slot) || (!losesNothing && (task.Status.State.IsTerminal()
@@ -75,7 +79,7 @@ internal static class RollingUpdate
             plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
             followed.Add(slot);
             if (losesNothing)
-                plan.Desire(task, TaskState.Shutdown);
+                plan.TryStop(task, StopPurpose.Update);
             // A database cluster that already misses a member could lose its quorum with the next one.
             if (losesNothing && progress.IsSingleWriter(task) && !progress.AwaitsTurn(task))
                 room--;
@@ -109,16 +113,31 @@ internal static class RollingUpdate
             return;
         if (successor.Status.State is TaskState.Running or TaskState.Complete
             || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
-            plan.Desire(old, TaskState.Shutdown);
+            StopFor(plan, progress, old, successor);
         else if (!progress.IsOutdated(old) && !NodeFitness.IsDrained(plan.State, old))
             GiveUpInTime(plan, old, successor);
     }
 
-    /// <summary>Whether one more task may be missing for a while because its node is to be left.</summary>
-    private static bool HasBudget(TaskPlan plan, ServiceTask task) =>
-        plan.State.Service(task.ServiceId) is not { } service
-        || ServiceOptions.MaxUnavailable.Of(service.Spec) is not { } most
-        || plan.Wanted.GroupBy(wanted => wanted.Place).Count(slot => slot.Count() > 1 || !slot.Any(Runs)) < most;
+    /// <summary>
+    /// A successor that must wait is withdrawn. Otherwise it would miss the update deadline, and use the parallelism
+    /// that the repair of another slot needs.
+    /// </summary>
+    private static void StopFor(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
+    {
+        if (!plan.TryStop(old, progress.PurposeOf(old)) && progress.StopsFirst(old)
+            && successor.Desired == TaskState.Ready)
+            plan.Desire(successor, TaskState.Remove);
+    }
+
+    /// <summary>The gate as it will be when the successors that are being prepared have taken over.</summary>
+    private static AvailabilityGate AfterHandovers(
+        TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
+    {
+        var gate = plan.NewGate();
+        gate.CountAsStopped(leaving.Where(old => successors.TryGetValue(progress.SlotOf(old), out var next)
+            && progress.StopsFirst(old) && progress.FailureAt(next) is null));
+        return gate;
+    }
 
     /// <summary>
     /// A move whose new task finds no node, or ended and is not wanted again: the old task goes on, and the service's
@@ -249,6 +268,9 @@ internal sealed class UpdateProgress
     /// <inheritdoc cref="WritableMounts.NeedSingleWriter(TaskTemplate, UpdateOrder?)"/>
     public bool IsSingleWriter(ServiceTask task) =>
         WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
+
+    public StopPurpose PurposeOf(ServiceTask leaving) =>
+        IsOutdated(leaving) ? StopPurpose.Update : StopPurpose.Eviction;
 
     /// <summary>The two of a slot never run together.</summary>
     public bool StopsFirst(ServiceTask leaving) => ServiceOptions.Exclusive.Of(_service.Spec)

@@ -50,7 +50,10 @@ public static class ServiceReconciler
         Change[] basis = context.State.AutoscalerOf(id) is { } count
             ? [Change.Require(service), Change.Require(count)]
             : [Change.Require(service)];
-        return decision with { Changes = [.. basis, .. decision.Changes, .. Revisions.Expired(context, service)] };
+        return decision with
+        {
+            Changes = [.. basis, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service)],
+        };
     }
 
     private static int HistoryLimitOf(StateSnapshot state) =>

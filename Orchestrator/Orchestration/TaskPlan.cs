@@ -1,6 +1,8 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives.Collections;
+using Orchestrator.Scheduling;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration;
@@ -10,6 +12,9 @@ namespace Orchestrator.Orchestration;
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
+    /// <summary>The tasks of other services that share a budget trigger no reconciliation of this one.</summary>
+    private static readonly TimeSpan BudgetPoll = TimeSpan.FromSeconds(1);
+
     private readonly SortedMapBuilder<ServiceTask> _tasks =
         context.State.TasksOf(service).ToBuilder();
 
@@ -21,6 +26,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private ImmutableArray<ServiceTask>? _wanted;
     private HashSet<TaskSlot>? _done;
     private DateTimeOffset? _wakeAt;
+    private AvailabilityGate? _gate;
 
     private string? _waitsFor;
     private bool _knowsWaitsFor;
@@ -75,6 +81,40 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
     public void Rewrite(ServiceTask task) => Touch(task.Key);
 
+    /// <summary>Tasks that must be unchanged for the admitted stops to hold.</summary>
+    public IEnumerable<Change> Conditions() =>
+        _gate?.Conditions().Where(condition => !_touched.Contains(condition.Key)) ?? [];
+
+    /// <summary>A gate that knows of the tasks that the plan has stopped so far.</summary>
+    public AvailabilityGate NewGate()
+    {
+        var gate = new AvailabilityGate(State);
+        gate.CountAsStopped(_touched.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
+            .Where(task => task.Desired > TaskState.Complete));
+        return gate;
+    }
+
+    /// <summary>Whether the task may be stopped voluntarily. If so, it counts as stopped.</summary>
+    /// <param name="gate">by default the plan's own, whose conditions are part of the decision</param>
+    public bool Admits(ServiceTask task, StopPurpose purpose, AvailabilityGate? gate = null)
+    {
+        gate ??= _gate ??= NewGate();
+        if (gate.Admit([task], purpose) is null)
+            return true;
+        if (gate.SpansServices || State.SharersOf(task.Id).Count > 0)
+            WakeAt(Now + BudgetPoll);
+        return false;
+    }
+
+    /// <summary>Stops a task that could keep running, unless its service cannot spare it now.</summary>
+    public bool TryStop(ServiceTask task, StopPurpose purpose)
+    {
+        if (!Admits(task, purpose))
+            return false;
+        Desire(task, TaskState.Shutdown);
+        return true;
+    }
+
     public void Desire(ServiceTask task, TaskState desired)
     {
         if (_tasks[task.Key].Desired < desired)
@@ -118,6 +158,10 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             {
                 IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
             };
+        // A task that was never placed passes on the resources that were retained for it.
+        if (restart is not null && State.Task(restart.Replaces) is { } waiting
+            && RetainedResources.PredecessorOf(State, waiting) is { } stopped)
+            restart = restart with { Replaces = stopped.Id };
         var task = new ServiceTask
         {
             Id = new TaskId(context.Ids.Next()),
@@ -164,6 +208,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private void Put(ServiceTask task)
     {
         _tasks[task.Key] = task;
+        if (task.Desired > TaskState.Complete)
+            _gate?.CountAsStopped([task]);
         Touch(task.Key);
     }
 

@@ -16,7 +16,7 @@ internal static class UpdateGate
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
     {
         if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
-            return service.UpdateStatus;
+            return WithBlockedStops(state, service);
         var name = awaited.Spec.Name;
         return OutcomeOf(state, awaited) == JobOutcome.Open
             ? service.UpdateStatus! with { Message = $"update waits for {name} to complete" }
@@ -36,6 +36,15 @@ internal static class UpdateGate
                 .Select(after => state.In(service.Namespace).ServiceMeant(after.Service)).OfType<Service>()
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
+
+    private static UpdateStatus? WithBlockedStops(StateSnapshot state, Service service)
+    {
+        if (service.UpdateStatus is not { IsUnderWay: true } status
+            || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)
+            return service.UpdateStatus;
+        var subject = status.State == UpdateState.Updating ? "update" : $"{status.Message}; rollback";
+        return status with { Message = $"{subject} waits for ready replicas: {reason}" };
+    }
 
     /// <summary>Of the last run that a user caused. A later scheduled run counts only if it succeeds.</summary>
     private static JobOutcome OutcomeOf(StateSnapshot state, Service service)

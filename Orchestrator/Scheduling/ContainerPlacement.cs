@@ -21,6 +21,7 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
     {
         var (table, addresses) = (new CandidateTable(state, usage), new TaskAddresses());
         addresses.Begin(state);
+        RetainedResources.AddTo(table, state);
         var request = new SchedulingRequest(new ServiceId(seed), 0, spec, state);
         var group = new SpecialNodes(request, table, new Neighbours(state, table), new RunNetworks(state, addresses));
         var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());

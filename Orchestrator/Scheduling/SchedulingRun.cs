@@ -27,6 +27,8 @@ internal sealed class SchedulingRun(
 
     public VolumeLocator Volumes => field ??= new(state, now);
 
+    public RetainedResources Retained { get; } = RetainedResources.AddTo(pools.Table, state);
+
     public DateTimeOffset Now => now;
 
     public CandidateTable Table => _table;
@@ -58,6 +60,19 @@ internal sealed class SchedulingRun(
     /// <param name="tasks">all that wait, the same at every call</param>
     /// <returns>what could let those fit that do not; none when all are placed</returns>
     public WakeEvents Place(ServiceTask[] tasks, TaskGroup these)
+    {
+        if (Retained.IsEmpty)
+            return PlaceGroup(tasks, these);
+        var service = these.Request.Service;
+        var due = tasks[these.From..these.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
+            .Select(task => task.Id).ToHashSet();
+        Retained.LendTo(service, task => task.ServiceId == service ? due.Contains(task.Id) : due.Count > 0);
+        var wakes = PlaceGroup(tasks, these);
+        // Retained resources become free without the end of a task.
+        return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
+    }
+
+    private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup these)
     {
         Array.Resize(ref _nodes, tasks.Length);
         var needed = these.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(these.Request);
@@ -207,6 +222,7 @@ internal sealed class SchedulingRun(
         ServiceTask[] tasks, int at, Candidate node, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
     {
         _nodes[at] = node;
+        Retained.NotePlaced(tasks[at]);
         if (group.LastGrant is { } grant)
             _grants.Add(at, grant);
         if (!group.Request.Networks.IsEmpty)
@@ -274,6 +290,7 @@ internal sealed class SchedulingRun(
         foreach (var (_, node) in _neighbours.Placed.Of(request.Service))
             group.AddTasks(_table[node].Node.Key, 1);
         _preemptions.AddClaimsTo(group);
+        Retained.AddClaimsTo(group);
         return group;
     }
 

@@ -111,7 +111,8 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot)
         && _state.Node(node) is { IsDown: false }
         && (task.Grant is { Shared.IsEmpty: false } ? WithOwners(_state, task).All(Stays) : Stays(task));
 
-    private bool Stays(ServiceTask task) => !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);
+    private bool Stays(ServiceTask task) =>
+        task.Suspension is null && !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);
 
     private ReadyReplicas ReplicasOf(ServiceId service)
     {

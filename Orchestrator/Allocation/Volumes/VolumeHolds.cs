@@ -67,8 +67,9 @@ internal static class VolumeHolds
         return new([.. gate.Conditions(), .. Place(state, draft, copies, hold with { StopsTasks = true }, now)], null);
     }
 
-    /// <summary>A hold has stopped the task, or the task that it replaces.</summary>
+    /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
     public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(state, task)
+        || task is { Suspension: not null } or { Status: { Suspension: not null, Serves: false } }
         || (task is { Status.State: < TaskState.Running, Restart: { } restart }
             && state.Task(restart.Replaces) is { } old && HasStopped(state, old));
 
@@ -90,7 +91,8 @@ internal static class VolumeHolds
         {
             Hold = null,
             Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
-                + "saved. If that finished, it has the current data: select it with swarmnet volume reset --copy",
+                + "saved. If that finished, it has the current data: select it with swarmnet volume reset "
+                + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
         }));
 
     /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>

@@ -24,7 +24,7 @@ internal static class VolumeSwitch
 
     /// <summary>
     /// Makes the filled copy active in place of others, which become stale, and releases the holds of all of them.
-    /// Their users must have been evicted by <see cref="VolumeHolds.Place"/>.
+    /// Their users must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.
     /// </summary>
     /// <param name="replaced">the copies whose slots it takes over; an active copy on its own node is added</param>
     public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)

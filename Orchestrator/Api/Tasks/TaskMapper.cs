@@ -19,6 +19,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private readonly Dictionary<NetworkId, StoredNetworkDto> _networks = [];
     private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _successors = [];
     private readonly Dictionary<ServiceId, WriterGate> _writers = [];
+    private readonly BlockedStops _blocked = new(state);
 
     public TaskDto Write(ServiceTask task) => new()
     {
@@ -32,7 +33,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         Slot = IsNumberedJob(task) ? task.Slot - 1 : task.Slot,
         NodeId = (task.NodeId ?? task.OnlyNode)?.Value,
         JobIteration = task.Run == 0 ? null : new ObjectVersionDto { Index = task.Run },
-        Status = Status(task),
+        Status = Status(task, _blocked.ReasonOf(task)),
         DesiredState = Restarts.DesiredOf(state, task).Word(),
         NetworksAttachments = Wire.ListOrNull([.. Networks(task)], network => network),
         GenericResources = Wire.ListOrNull(task.Grant?.Generic ?? [], ResourceMapper.Generic),
@@ -56,13 +57,14 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>Docker counts these from 0, and its clients wait for that number for ever.</summary>
     private static bool IsNumberedJob(ServiceTask task) => task is { Run: > 0, Slot: > 0 };
 
-    private TaskStatusDto Status(ServiceTask task) => new()
+    private TaskStatusDto Status(ServiceTask task, string? blocked) => new()
     {
         Timestamp = task.Status.Timestamp,
         State = task.Status.State.Word(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
-        Notice = Wire.OrNull(task.Status.Notice),
+        Notice = blocked is null ? Wire.OrNull(task.Status.Notice) : $"not stopped yet, because {blocked}",
+        StopBlockedBy = blocked,
         ContainerStatus = task.Status.Container is { } container
             ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
             : null,

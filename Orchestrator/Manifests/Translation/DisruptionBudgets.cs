@@ -1,4 +1,5 @@
 using Orchestrator.Model.Options;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Manifests.Translation;
 
@@ -15,11 +16,18 @@ internal static class DisruptionBudgets
             var selected = selector.Exists ? set.Select(LabelSelector.Of(selector)) : [];
             if (selected.Length == 0)
                 budget.Root.Skip("has no effect: it selects no workload");
-            foreach (var workload in selected.Where(workload => !workload.IsJob))
+            var members = selected.Where(workload => !workload.IsJob).ToArray();
+            var replicas = members.Sum(workload => workload.Replicas);
+            var limit = Quantity.Share(spec["maxUnavailable"], replicas, roundsUp: true)
+                ?? replicas - (Quantity.Share(spec["minAvailable"], replicas, roundsUp: true) ?? 0);
+            var rule = spec["maxUnavailable"].Text is { } max
+                ? $"max={max}"
+                : $"min={spec["minAvailable"].Text ?? "0"}";
+            foreach (var workload in members)
             {
-                var replicas = workload.Replicas;
-                var limit = Quantity.Share(spec["maxUnavailable"], replicas, roundsUp: true)
-                    ?? replicas - (Quantity.Share(spec["minAvailable"], replicas, roundsUp: true) ?? 0);
+                var earlier = workload.Options.Labels.TryGetValue(BudgetLabels.Budgets, out var list) ? $"{list}," : "";
+                workload.Options.Set(BudgetLabels.Budgets, $"{earlier}{set.Prefixed(budget.Name)}:{rule}", spec);
+                // Older managers know only this limit of each service.
                 limits[workload] = Math.Min(limits.GetValueOrDefault(workload, int.MaxValue), Math.Max(0, limit));
                 workload.Options.Set(ServiceOptions.MaxUnavailable, $"{limits[workload]}", spec);
             }

@@ -117,8 +117,7 @@ public static class ServiceOptions
         "swarmnet.max-unavailable", Optional(Count()))
     {
         Flag = "--max-unavailable",
-        Help = "Maximum unavailable tasks during a node drain, capped by the update parallelism; 0 waits for the "
-            + "drain deadline",
+        Help = "Maximum unavailable replicas during updates, drains, rebalancing, volume moves and backups",
         RequiredFormat = 8,
     });
 

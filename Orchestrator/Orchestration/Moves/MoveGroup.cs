@@ -95,7 +95,8 @@ internal sealed class MoveGroup
         foreach (var copy in _copies)
         {
             if (draft.ActiveOn(copy.Name, target.Id) is not null)
-                return $"node {name} has a copy of volume {copy.PlainName} of its own: see swarmnet volume ls";
+                return $"node {name} has a copy of volume {copy.PlainName} of its own: see swarmnet volume ls"
+                    + Namespaces.Flag(copy.Namespace);
             var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);
         }

@@ -27,7 +27,7 @@ internal static class MoveRecords
     {
         move = move with { Target = target.Id, TargetName = target.Description.Hostname };
         var draft = new VolumeDraft(state, move.Meta.CreatedAt);
-        VolumeHolds.Place(state, draft, group.Copies, HoldOf(move), move.Meta.CreatedAt);
+        VolumeHolds.Mark(draft, group.Copies, HoldOf(move));
         foreach (var name in move.Volumes)
             VolumeSwitch.Begin(draft, name, target, HoldOf(move));
         return [Change.Create(move), .. draft.Changes];

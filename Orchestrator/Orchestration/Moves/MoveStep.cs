@@ -1,6 +1,6 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
-using Orchestrator.Model.Options;
 using Orchestrator.Store;
 
 namespace Orchestrator.Orchestration.Moves;
@@ -100,16 +100,25 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     private MoveDecision Stop(TransferStatus idle)
     {
         if (ReasonToWait() is { } reason)
-            return move.Phase != VolumeMovePhase.Waiting ? new([Update(In(VolumeMovePhase.Waiting, reason))])
-                : InPhase > WaitLimit ? Fail($"it waited {WaitLimit.TotalMinutes:0} minutes because {reason}")
-                : now - idle.ActiveAt >= WaitingPassInterval ? new([], TransferCommand.Pass)
-                : MoveDecision.Nothing;
+            return Wait(idle, reason);
         if (Obstacle() is { } obstacle)
             return Fail(obstacle);
-        var hold = MoveRecords.HoldOf(move) with { StopsTasks = true };
-        var evictions = VolumeHolds.Place(state, _draft, Sources, hold, now);
+        var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopPurpose.VolumeCopy, now);
+        if (stop.Waiting is { } limit)
+            return Wait(idle, limit);
         var stopping = In(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
-        return new([Update(stopping), .. _draft.Changes, .. evictions]);
+        return new([Update(stopping), .. _draft.Changes, .. stop.Changes]);
+    }
+
+    private MoveDecision Wait(TransferStatus idle, string reason)
+    {
+        if (move.Phase != VolumeMovePhase.Waiting)
+            return new([Update(In(VolumeMovePhase.Waiting, reason))]);
+        if (InPhase > WaitLimit)
+            return Fail($"it waited {WaitLimit.TotalMinutes:0} minutes because {reason}");
+        if (move.Message != reason)
+            return new([Update(move with { Message = reason })]);
+        return now - idle.ActiveAt >= WaitingPassInterval ? new([], TransferCommand.Pass) : MoveDecision.Nothing;
     }
 
     private string? ReasonToWait()
@@ -118,17 +127,8 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             return $"task {state.NameOf(job)} of a job is using the volume";
         if (UnreadyNode() is { } node)
             return $"node {node.Description.Hostname} is not responding";
-        foreach (var users in move.Drain.Length == 0 ? [] : Users().GroupBy(task => task.ServiceId))
-            if (state.Service(users.Key) is { } service && ServiceOptions.MaxUnavailable.Of(service.Spec) is { } max
-                && UnavailableWithout(users) > max)
-                return $"service {service.Spec.Name} would exceed its --max-unavailable of {max}";
         return null;
     }
-
-    private int UnavailableWithout(IGrouping<ServiceId, ServiceTask> users) => state.TasksOf(users.Key).Values
-        .Where(task => task.Desired <= TaskState.Complete).GroupBy(task => task.Place)
-        .Count(slot => slot.Count() > 1 || slot.Any(task => !task.Status.Serves || task.Eviction is not null
-            || users.Any(user => user.Id == task.Id)));
 
     private Node? UnreadyNode() => Array.Find(Nodes, node => !node.IsReady);
 
@@ -185,7 +185,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
         if (isPreparing && transfer is null && move.Message == reason)
             return MoveDecision.Nothing;
         if (Sources.Any(copy => copy.Hold!.StopsTasks))
-            VolumeHolds.Place(state, _draft, Sources, MoveRecords.HoldOf(move), now);
+            VolumeHolds.Mark(_draft, Sources, MoveRecords.HoldOf(move));
         var next = isPreparing ? move with { Message = reason } : In(VolumeMovePhase.Preparing, reason);
         return new([Update(next), .. _draft.Changes], TransferCommand.Close);
     }

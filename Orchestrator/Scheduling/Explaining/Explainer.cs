@@ -86,6 +86,7 @@ public sealed class Explainer
 
     private SpecialNodes StandingOf(ServiceRevision revision, ServiceTask? task)
     {
+        _run.Retained.LendTo(revision.ServiceId, static _ => true);
         var group = _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
             return group;

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Disruptions;
 using Orchestrator.Model;
 using Orchestrator.Store;
 
@@ -23,6 +24,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly List<Preempted> _made = [];
     private readonly HashSet<(Candidate Candidate, ServiceId Service)> _kept = [];
     private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
+    private readonly AvailabilityGate _gate = new(state);
     private int _claims;
 
     public IReadOnlyList<Preempted> Made => _made;
@@ -78,7 +80,10 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             return null;
         if (plans.Find(plan => plan.Victims.IsEmpty && LeaveFor(plan.Candidate, task)) is { } claimed)
             return claimed;
-        return IsFollowing(task) ? plans.Where(plan => plan.Victims.IsEmpty).Min() : plans.Min();
+        if (IsFollowing(task))
+            return plans.Where(plan => plan.Victims.IsEmpty).Min();
+        var best = plans.Min()!;
+        return ExceedsBudget(best.Victims) ? plans.Where(plan => !ExceedsBudget(plan.Victims)).Min() ?? best : best;
     }
 
     /// <summary>The task that it replaces has room still, which may be its own soon: nobody goes yet.</summary>
@@ -117,11 +122,23 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             && occupant.Spec.Namespace == who.Group.Request.Spec.Namespace
             && !who.Needed.Contains(occupant.Holder.ServiceId)
             && !_kept.Contains((candidate, occupant.Holder.ServiceId)))];
-        return lower.Length > 0 && UsageBeforeVictims(who, candidate) is var soon
-            && VictimSearch.Find(lower, soon, Fits) is { } victims
+        if (lower.Length == 0)
+            return null;
+        var soon = UsageBeforeVictims(who, candidate);
+        var plan = Among(lower);
+        if (plan is not null && ExceedsBudget(plan.Victims))
+            return Among([.. lower.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
+        return plan;
+
+        RoomPlan? Among(Occupant[] some) => VictimSearch.Find(some, soon, Fits) is { } victims
             ? new RoomPlan(candidate, victims, victims.Aggregate(soon, (left, victim) => victim.LeftBy(left)))
             : null;
     }
+
+    /// <summary>As in Kubernetes, a priority overrides a budget only if there are no other victims.</summary>
+    private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
+        victims.Any(victim => AvailabilityGate.HasBudget(state, victim.Holder))
+        && _gate.ReasonToWait(victims.Select(victim => victim.Holder), StopPurpose.Eviction) is not null;
 
     /// <summary>The filters look at the candidate: it is shown to them as it would be.</summary>
     public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
@@ -146,6 +163,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
                 Eviction = eviction,
             });
             _occupants.MarkLeaving(node, plan.Victims, eviction);
+            _gate.CountAsStopped(plan.Victims.Select(victim => victim.Holder));
         }
         // Until it is there nobody of lower priority gets that room.
         Claim(who, plan.Candidate, plan.Left);
