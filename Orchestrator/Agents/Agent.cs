@@ -140,7 +140,7 @@ public sealed partial class Agent : IDisposable
             .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
             _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
-            _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token),
+            _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
         ];
         await EndTogetherAsync(parts, stop);
         ct.ThrowIfCancellationRequested();
