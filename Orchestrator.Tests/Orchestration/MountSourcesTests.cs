@@ -1,4 +1,4 @@
-using Orchestrator.Orchestration;
+using Orchestrator.Model;
 
 namespace Orchestrator.Tests.Orchestration;
 

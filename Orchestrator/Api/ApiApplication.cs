@@ -35,6 +35,7 @@ using Orchestrator.Api.Traffic;
 using Orchestrator.Api.Users;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Api.Volumes;
+using Orchestrator.Api.Volumes.Paths;
 using Orchestrator.Api.Webhooks;
 using Orchestrator.Security.Access;
 
@@ -97,6 +98,7 @@ public static class ApiApplication
         new FileVersionEndpoints(context, FileKind.Secret).Map(app);
         new FileVersionEndpoints(context, FileKind.Config).Map(app);
         new VolumeEndpoints(context).Map(app);
+        new PathEndpoints(context).Map(app);
         new BackupEndpoints(context).Map(app);
         new RouteEndpoints(context).Map(app);
         new ExplainEndpoints(context).Map(app);

@@ -68,6 +68,8 @@ public sealed record CliContext
 
     internal Func<string, bool> PathExists { get; init; } = _ => false;
 
+    internal Func<string, bool> IsOnSharedFileSystem { get; init; } = _ => false;
+
     /// <summary>The names of a folder's entries; null if the path is not a folder.</summary>
     internal Func<string, IReadOnlyList<string>?> ListFolder { get; init; } = _ => null;
 
@@ -161,11 +163,29 @@ public sealed record CliContext
         CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
         OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
+        IsOnSharedFileSystem = IsShared,
         ListFolder = path => Directory.Exists(path)
             ? [.. Directory.EnumerateFileSystemEntries(path).Select(entry => Path.GetFileName(entry))]
             : null,
         CreateFolder = path => Directory.CreateDirectory(path),
     };
+
+    /// <summary>A path that does not exist yet has the file system of its nearest parent.</summary>
+    private static bool IsShared(string path)
+    {
+        while (!Path.Exists(path) && Path.GetDirectoryName(path) is { } parent)
+            path = parent;
+        try
+        {
+            return new DriveInfo(path).DriveFormat.Split('.')[^1] is "nfs" or "nfs4" or "cifs" or "smb2" or "smb3"
+                or "ceph" or "ceph-fuse" or "glusterfs" or "lustre" or "gfs2" or "ocfs2" or "gpfs" or "beegfs"
+                or "juicefs" or "sshfs";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
 
     private static StreamWriter Writer(Stream stream) => new(stream) { AutoFlush = false };
 

@@ -24,6 +24,13 @@ public sealed record StackPlan
     /// <summary>Sources of short-form bind mounts that are relative or inside the project's folder.</summary>
     public ImmutableArray<string> LocalFolders { get; init; } = [];
 
+    /// <summary>The project folder: that of the first Compose file.</summary>
+    public string Folder { get; init; } = "/";
+
+    /// <summary>Host paths that are relative or inside the project folder, each with its relative form.</summary>
+    public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
+
     public required ImmutableArray<ComposeProblem> Warnings { get; init; }
 }
 

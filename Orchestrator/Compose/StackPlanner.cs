@@ -44,6 +44,7 @@ public static class StackPlanner
         root.Close();
         ImmutableArray<PlannedService> planned =
             [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
+        var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan
         {
             Name = input.Name,
@@ -54,9 +55,16 @@ public static class StackPlanner
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,
             LocalFolders = [.. stack.LocalFolders],
+            Folder = folder,
+            ProjectPaths = stack.ProjectPaths.ToImmutableSortedDictionary(
+                path => path.Key, path => path.Value is ['~', ..] ? path.Value : Relative(path.Key, folder),
+                StringComparer.Ordinal),
             Warnings = [],
         };
     }
+
+    private static string Relative(string path, string folder) =>
+        $"./{Path.GetRelativePath(folder, path).TrimEnd('/')}";
 
     /// <summary>The files that are named, before they are read.</summary>
     private sealed record StackFiles(ImmutableArray<ComposeFile> Files, StackReading Reading, ProblemList Problems)

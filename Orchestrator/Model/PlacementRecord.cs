@@ -17,6 +17,13 @@ public sealed record PlacementRecord : IStoreObject
     /// <summary>Node ids, from slot 1; empty for a slot that has not run.</summary>
     [Key(2)] public ImmutableArray<string> Nodes { get; init; } = [];
 
+    /// <summary>Null unless the service has project paths.</summary>
+    [Key(3)] public PathHome? Home { get; init; }
+
+    public string Namespace => ServiceName[..Math.Max(0, ServiceName.IndexOf('/', StringComparison.Ordinal))];
+
+    public string PlainName => ServiceName[(ServiceName.IndexOf('/', StringComparison.Ordinal) + 1)..];
+
     public string Key => ServiceName;
 
     public string? UniqueName => null;

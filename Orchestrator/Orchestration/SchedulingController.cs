@@ -43,7 +43,7 @@ public sealed class SchedulingController : IController
 
     public TableSet Watches { get; } = new(
         Table.Clusters, Table.Nodes, Table.Services, Table.Tasks, Table.Networks, Table.Containers, Table.Volumes,
-        Table.Standalones, Table.Namespaces);
+        Table.Standalones, Table.Namespaces, Table.Placements);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {

@@ -22,7 +22,7 @@ internal static class SchedulingEvents
         // An address is free again, as after a task.
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
         Table.Standalones => WakeEvents.TaskEnds | WakeEvents.TaskPlaced,
-        Table.Volumes => WakeEvents.Volumes,
+        Table.Volumes or Table.Placements => WakeEvents.Volumes,
         Table.Namespaces => QueueSettings.AreEqual(QueueOf(key, now), QueueOf(key, before))
             ? WakeEvents.None
             : WakeEvents.All,

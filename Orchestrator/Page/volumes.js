@@ -12,7 +12,7 @@ import { ago, byName, bytes, capital, count, fullMoment, lasting } from './words
  * @typedef {{LastBackup?: string, NextBackup?: string, Overdue?: boolean, Failures?: number, Error?: string,
  *     Warning?: string}} Backup
  * @typedef {Record<'ID' | 'NodeID' | 'Node' | 'NodeState' | 'State', string>
- *     & {UsedBy?: string[], Operation?: string, Warning?: string}} Copy
+ *     & {UsedBy?: string[], Operation?: string, Warning?: string, Advice?: string}} Copy
  * @typedef {{To: string, Phase: string, Message?: string, Bytes?: number, TotalBytes?: number}} Move
  * @typedef {{Name: string, Copies: Copy[], Backup?: Backup, Move?: Move}} Volume
  * @typedef {{name: string, copy: Copy, backup?: Backup, move?: Move, isCurrent: boolean}} Row
@@ -41,6 +41,7 @@ const Columns = [
             badge(copy.State, Kinds[copy.State]),
             copy.Operation && [' ', badge(copy.Operation, 'busy')],
             note(copy.Warning),
+            note(copy.Advice),
             isCurrent && move && note(moveText(move)),
         ],
     },

@@ -44,7 +44,8 @@ internal static class DocumentedRoutes
 
     public static RouteRow[] Own { get; } =
     [
-        .. Services(), .. Placement(), .. Volumes(), .. VolumeMoveRoutes.Rows, .. Versions("secret", "Secret"), .. Versions("config", "Config"),
+        .. Services(), .. Placement(), .. Volumes(), .. VolumeMoveRoutes.Rows, .. PathRoutes.Rows,
+        .. Versions("secret", "Secret"), .. Versions("config", "Config"),
         .. Webhooks(), .. Tokens(), .. Monitoring(), .. Recovery(), .. TaskAccessRoutes.Rows, .. ImageRoutes.Rows,
         .. AccessRoutes.Rows, .. ExtensionRoutes.Rows, .. DomainRoutes.Rows, .. CertificateRoutes.Rows, .. TrafficRoutes.Rows,
         .. PluginRouteRows.Rows,

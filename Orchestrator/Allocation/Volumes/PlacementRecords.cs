@@ -21,19 +21,24 @@ internal static class PlacementRecords
         SortedDictionary<string, PlacementRecord>? rows = null;
         foreach (var task in tasks)
         {
+            if (!state.Placements.IsEmpty && PathHomes.StoredFor(state, state.SpecOf(task)) is not null)
+                PathHomes.Follow(state, task, rows ??= new(StringComparer.Ordinal));
             if (task.OnlyNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
                 continue;
             var spec = state.SpecOf(task);
             if (!spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData))
                 continue;
             rows ??= new(StringComparer.Ordinal);
-            var name = Namespaces.Qualify(spec.Namespace, spec.Name);
-            rows[name] = With(task, rows.GetValueOrDefault(name)
-                ?? state.Placements.GetValueOrDefault(name)
-                ?? new PlacementRecord { ServiceName = name, Meta = ObjectMeta.New(now) });
+            var name = PathHomes.KeyOf(spec);
+            rows[name] = With(task, rows.GetValueOrDefault(name) ?? RowOf(state, spec, now));
         }
-        return rows is null ? [] : Changes(state, rows, now);
+        return rows is null ? [] : Changes(state, rows.Values, now);
     }
+
+    /// <summary>The stored record, or a new one.</summary>
+    public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
+        state.Placements.GetValueOrDefault(PathHomes.KeyOf(spec))
+        ?? new PlacementRecord { ServiceName = PathHomes.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
     /// <summary>A replaced task that reports late does not take the slot back.</summary>
     private static PlacementRecord With(ServiceTask task, PlacementRecord row)
@@ -45,22 +50,25 @@ internal static class PlacementRecords
         return row with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
     }
 
-    private static IEnumerable<Change> Changes(
-        StateSnapshot state, SortedDictionary<string, PlacementRecord> rows, DateTimeOffset now)
+    /// <summary>Writes the rows that differ, and deletes the oldest rows of removed services to make room.</summary>
+    public static IEnumerable<Change> Changes(
+        StateSnapshot state, IReadOnlyCollection<PlacementRecord> rows, DateTimeOffset now)
     {
+        state = state.Unscoped;
         var excess = state.Placements.Count - state.Services.Count - MaxRemoved;
-        foreach (var row in rows.Values)
+        foreach (var row in rows)
             if (state.Placements.GetValueOrDefault(row.Key) is not { } stored)
             {
                 excess++;
                 yield return Change.Create(row);
             }
-            else if (!stored.Nodes.SequenceEqual(row.Nodes) || now - stored.Meta.UpdatedAt > RefreshAfter)
+            else if (!stored.Nodes.SequenceEqual(row.Nodes) || now - stored.Meta.UpdatedAt > RefreshAfter
+                || !(stored.Home?.IsSameAs(row.Home) ?? row.Home is null))
                 yield return Change.Update(row with { Meta = row.Meta.Touched(now) });
         if (excess <= 0)
             yield break;
-        foreach (var row in state.Placements.Values
-            .Where(row => !rows.ContainsKey(row.Key) && state.ServiceNamed(row.ServiceName) is null)
+        foreach (var row in state.Placements.Values.ExceptBy(rows.Select(row => row.Key), row => row.Key)
+            .Where(row => state.ServiceNamed(row.ServiceName) is null)
             .OrderBy(row => row.Meta.UpdatedAt).Take(excess))
             yield return Change.Delete(row);
     }

@@ -24,9 +24,10 @@ internal static class VolumeFailover
             ? ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never
             : IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
 
-    /// <summary>The task's volumes allow its replacement on no other node.</summary>
+    /// <summary>The task's volumes or bound paths allow its replacement on no other node.</summary>
     public static bool IsPinned(StateSnapshot state, ServiceTask task) => task.NodeId is { } node
-        && VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
+        && (VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(node)))
+            || PathHomes.Of(state, state.SpecOf(task))?.NodeId == node)
         && Of(state, task.ServiceId) == FailoverPolicy.Never;
 
     public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes

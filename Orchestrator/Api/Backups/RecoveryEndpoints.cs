@@ -10,6 +10,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Plugins;
 using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Api.Volumes;
+using Orchestrator.Api.Volumes.Paths;
 using Orchestrator.Leader.Backups;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
@@ -35,7 +36,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var examined = facts.Networks is null ? null : facts.Node.NodeId;
         var ofCluster = context.Manager?.Store.Current is { } state
             ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
-                .Concat(VolumeDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
+                .Concat(VolumeDiagnosis.Of(state)).Concat(PathDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
                 .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(MemoryDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))

@@ -80,9 +80,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         if (http.Argument("rollback") == "previous")
         {
             var warnings = await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
-            answer.Warnings = PluginReviews.Join(
-                manager.State.Service(stored.Id) is { } restored ? ExposureWarnings.Of(restored.Spec, before) : null,
-                warnings);
+            answer.Warnings = PluginReviews.Join(null, warnings);
         }
         else
         {

@@ -3,6 +3,8 @@ using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Services.Specs;
+using Orchestrator.Api.Volumes;
+using Orchestrator.Api.Volumes.Paths;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
@@ -59,7 +61,8 @@ internal static class ServiceWrites
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
         DependencyValidator.CheckRing(asked, state);
-        return Revisions.First(state, Connected(state, asked, asked.Meta.CreatedAt, out var more)).AddRange(more);
+        return Revisions.First(state, Connected(state, asked, asked.Meta.CreatedAt, out var more))
+            .AddRange(PathBinder.Inherit(state, asked.Spec, asked.Meta.CreatedAt)).AddRange(more);
     }
 
     /// <summary>What older managers cannot read or do.</summary>
@@ -175,14 +178,20 @@ internal static class ServiceWrites
     /// The service becomes what it was, see <see cref="Revisions.Previous"/>; a second time, what it is now.
     /// </summary>
     /// <param name="number">another revision than the previous one</param>
-    public static Task<IReadOnlyList<string>> RollBackAsync(
-        ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct) =>
-        ReplaceAsync(manager, target, (state, old) =>
+    /// <returns>also the warnings about dangerous settings that the rollback brings back</returns>
+    public static async Task<IReadOnlyList<string>> RollBackAsync(
+        ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
+    {
+        string[] hazards = [];
+        var warnings = await ReplaceAsync(manager, target, (state, old) =>
         {
             var before = number is { } asked ? Kept(state, old, asked).Spec : Revisions.Previous(state, old)
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
+            hazards = [.. ExposureWarnings.Of(before, state), .. StartFirstWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.AskedFor, ct);
+        return [.. hazards, .. warnings];
+    }
 
     /// <summary>The tasks that an update has replaced so far do well: the others follow.</summary>
     public static Task PromoteAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>

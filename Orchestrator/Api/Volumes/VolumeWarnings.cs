@@ -2,6 +2,7 @@ using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Scheduling;
+using Orchestrator.Scheduling.Locality;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Volumes;
@@ -16,6 +17,14 @@ internal static class VolumeWarnings
             yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
+        foreach (var warning in StartFirstWarnings.Of(spec))
+            yield return warning;
+        if (PathHomes.Of(state, spec) is { IsConfirmed: true } home && state.Node(home.NodeId) is { } node
+            && !PlacementFit.Allows(node, spec))
+        {
+            var path = new PathLocation(state, spec, home);
+            yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
+        }
         foreach (var anonymous in spec.Template.AllMounts().Where(mount => old is null
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
             yield return $"the volume at {anonymous.Target} has no name, so each task starts with an empty one";

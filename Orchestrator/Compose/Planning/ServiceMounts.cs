@@ -43,8 +43,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             if (mount is not null)
                 Apply(option, mount, text.Place);
         if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal)
-            && (written.Source[0] != '/'
-                || source.StartsWith(text.Place.Source.Folder + "/", StringComparison.Ordinal)))
+            && stack.ProjectPaths.ContainsKey(source))
             stack.LocalFolders.Add(source);
         return mount;
     }
@@ -116,15 +115,25 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     private MountDto? Create(string type, string source, string target, ComposePlace place)
     {
         if (type == "bind")
-            return new MountDto
-            {
-                Type = type,
-                Source = source[0] == '/' ? source : stack.Reading.Sources.FullPath(source, place.Source.Folder),
-                Target = target,
-            };
-        return stack.Volumes.Find(source, place, service.At(Volumes)) is { } volume
-            ? new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options }
-            : null;
+        {
+            var path = source[0] == '/' ? source : stack.Reading.Sources.FullPath(source, place.Source.Folder);
+            AddProjectPath(path, source, place);
+            return new MountDto { Type = type, Source = path, Target = target };
+        }
+        if (stack.Volumes.Find(source, place, service.At(Volumes)) is not { } volume)
+            return null;
+        if (volume.Options.DriverConfig?.Options?.GetValueOrDefault("device") is ['/', ..] device)
+            AddProjectPath(device, device, place);
+        return new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options };
+    }
+
+    /// <summary>An absolute path inside the project counts too: that is what <c>${PWD}/data</c> becomes.</summary>
+    private void AddProjectPath(string path, string written, ComposePlace place)
+    {
+        var isInside = path != "/" && $"{path}/".StartsWith(place.Source.Folder + "/", StringComparison.Ordinal);
+        if ((written[0] != '/' || isInside) && !path.Contains(".Node.", StringComparison.Ordinal)
+            && !path.Contains('\0', StringComparison.Ordinal))
+            stack.ProjectPaths[path] = written;
     }
 
     private static BindOptionsDto Bind(Section bind)

@@ -43,6 +43,9 @@ internal sealed class Stack
     /// <summary>By host.</summary>
     public Dictionary<string, TlsMode> TlsModes { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The keys of <see cref="StackPlan.ProjectPaths"/>, each with its form in the file.</summary>
+    public Dictionary<string, string> ProjectPaths { get; } = new(StringComparer.Ordinal);
+
     /// <inheritdoc cref="StackPlan.LocalFolders"/>
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
 }

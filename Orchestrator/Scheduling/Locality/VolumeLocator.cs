@@ -30,9 +30,21 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
+    /// <summary>By the service whose network or volumes they share: the nodes of sidecars with bound paths.</summary>
+    private ILookup<ServiceId, NodeId> SidecarHomes => field ??= (
+        from row in state.Placements.Values
+        where row.Home is not null
+        let sidecar = state.ServiceNamed(row.ServiceName)
+        where sidecar is not null
+        from dependency in Dependencies.Of(sidecar.Spec)
+        let source = state.In(sidecar.Namespace).ServiceMeant(dependency.Service)
+        where source is not null && PathHomes.Of(state, sidecar.Spec) is not null
+        select (source.Id, row.Home!.NodeId)).ToLookup(one => one.Id, one => one.NodeId);
+
     /// <summary>Data may restrict where tasks of this spec run.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        spec.Template.HasMounts() || HasStatefulSidecar(service);
+        spec.Template.HasMounts() || HasStatefulSidecar(service) || PathHomes.StoredFor(state, spec) is not null
+        || (!state.Placements.IsEmpty && SidecarHomes.Contains(service));
 
     public DataLocation Locate(ServiceTask task)
     {
@@ -58,12 +70,26 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             else
                 required.Add(location);
         }
+        if (policy != FailoverPolicy.Always && PathHomes.Of(state, spec) is { } home && Binds(home))
+        {
+            var path = new PathLocation(state, spec, home);
+            required.Add(new(path.Source, [(home.NodeId, path.Hostname)]) { Path = path });
+        }
+        if (own.Count == 0)
+            own.AddRange(PathHomes.StoredFor(state, spec) is { Paths.IsEmpty: true } beside
+                ? [beside.NodeId]
+                : SidecarHomes[task.ServiceId]);
         if (own.Count == 0 && LastNodeOf(task) is { } lastNode && Dependencies.Of(spec).IsEmpty
             && (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData)
                 || HasStatefulSidecar(task.ServiceId)))
             own.Add(lastNode);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
+
+        // If no node met the constraints at the deployment, the first task that runs decides.
+        bool Binds(PathHome home) => policy == FailoverPolicy.Never
+            ? home.IsConfirmed || state.Node(home.NodeId) is not { } node || PlacementFit.Allows(node, spec)
+            : !isRebalanced && !IsLost(home.NodeId);
 
         bool IsLost(NodeId id) => state.Node(id) is not { } node || !PlacementFit.Allows(node, spec)
             || (VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task)));
@@ -175,7 +201,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
 
         VolumeLocation Of(IEnumerable<Volume> rows) =>
-            new(mount.Name, [.. rows.Select(row => (row.NodeId, row.Hostname))]);
+            new(mount.Name, [.. rows.Select(row => (row.NodeId, row.Hostname))])
+            {
+                IsLost = rows.All(row => state.Node(row.NodeId) is not { IsReady: true }),
+            };
 
         VolumeLocation On(IEnumerable<Node> nodes) =>
             new(mount.Name, [.. nodes.Select(one => (one.Id, one.Description.Hostname))]);
@@ -199,8 +228,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
 
-    private string ServiceNameOf(ServiceTask task) =>
-        Namespaces.Qualify(state.SpecOf(task).Namespace, state.SpecOf(task).Name);
+    private string ServiceNameOf(ServiceTask task) => PathHomes.KeyOf(state.SpecOf(task));
 
     private bool HasStatefulSidecar(ServiceId service) =>
         !state.Volumes.IsEmpty && WithStatefulSidecars.Contains(service);

@@ -55,8 +55,10 @@ internal static class NodeDrain
         var warnings = movesVolumes
             ? ""
             : await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct);
+        var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
         await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
         run.Error.Write(warnings.Length > 0 ? $"{warnings}To take the volumes along, add {MoveVolumes}.\n" : "");
+        run.Error.Write(pathWarnings);
         run.Out.WriteLine(run.Arguments[0]);
         if (!waits)
             return ExitCode.Ok;

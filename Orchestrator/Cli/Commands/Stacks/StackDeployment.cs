@@ -39,7 +39,7 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
             await CreateNetworksAsync(ct);
         _secrets = await SendFilesAsync(TaskFileClient.Secret, steps.Secrets, ct);
         _configs = await SendFilesAsync(TaskFileClient.Config, steps.Configs, ct);
-        await BindFolders.CreateAsync(run, steps.NewFolders, ct);
+        await BindFolders.CreateAsync(run, await StackPaths.BindAsync(run, steps, ct), ct);
         // Tasks resolve these names as soon as they start.
         await SendNamesAsync(steps.Names.Where(step => step is { Before: not null, IsChange: true }), ct);
         await SendServicesAsync(ct);

@@ -16,6 +16,7 @@ internal static class StackPreview
     /// </exception>
     public static async Task<StackSteps> MakeAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
+        plan = await StackPaths.KeepSourcesAsync(run, plan, ct);
         var state = await StackState.ReadAsync(run, plan, prunes, ct);
         return await CheckAsync(run, plan, state, StackSteps.Between(plan, state, prunes), newNamespace: null, ct);
     }

@@ -36,6 +36,13 @@ internal sealed record StackSteps
     /// <summary>Those of <see cref="StackPlan.LocalFolders"/> that no service mounts yet.</summary>
     public ImmutableArray<string> NewFolders { get; init; } = [];
 
+    /// <inheritdoc cref="StackPlan.Folder"/>
+    public string Folder { get; init; } = "/";
+
+    /// <inheritdoc cref="StackPlan.ProjectPaths"/>
+    public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
+
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
         && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None)
         && Names.All(step => !step.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
@@ -67,6 +74,8 @@ internal sealed record StackSteps
                 .. plan.ServiceNames.Select(name => new ServiceNameStep(
                     name.Spec, state.Names.FirstOrDefault(one => one.Spec.Name == name.Spec.Name))),
             ],
+            Folder = plan.Folder,
+            ProjectPaths = plan.ProjectPaths,
             NewFolders = plan.LocalFolders.RemoveAll(folder =>
                 state.Services.Any(service => service.Spec.Mounts().Any(mount => mount.Source == folder))),
         };

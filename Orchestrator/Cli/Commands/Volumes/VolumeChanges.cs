@@ -37,13 +37,19 @@ internal static class VolumeChanges
 
     public static CliCommand BuildReset() => new(
         "volume reset", "Unbind volumes from their nodes, so that tasks start on empty ones. No data is deleted.",
-        (run, ct) => BatchRun.EachAsync(run, name => ResetAsync(run, name, ct)))
+        (run, ct) => BatchRun.EachAsync(run, name => name is ['/' or '.', ..]
+            ? ResetPathAsync(run, name, ct)
+            : ResetAsync(run, name, ct)))
     {
-        Examples = ["swarmnet volume reset shop_data", "swarmnet volume reset --node node3 shop_data"],
+        Examples =
+        [
+            "swarmnet volume reset shop_data", "swarmnet volume reset --node node3 shop_data",
+            "swarmnet volume reset --node node3 /srv/shop/postgres",
+        ],
         Names = VolumeClient.Kind,
         Flags =
         [
-            Flag.Text("--node", "Use the existing Docker volume on this node instead of an empty one", "node"),
+            Flag.Text("--node", "Use the existing Docker volume, or the copy of a bound path, on this node", "node"),
             Flag.Text("--copy", "With --node: the Docker volume to use, if the node has several copies", "name"),
         ],
     };
@@ -55,6 +61,16 @@ internal static class VolumeChanges
             run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (IsStale(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
         run.Out.WriteLine(name);
+    }
+
+    private static async Task ResetPathAsync(Invocation run, string path, CancellationToken ct)
+    {
+        if (run.Has("--copy"))
+            throw CliException.Usage($"--copy selects a Docker volume, so it does not apply to the path {path}");
+        var bound = await run.Api.ResetPathAsync(Path.GetFullPath(path, run.Context.Folder), run.Text("--node"), ct);
+        foreach (var one in bound.Paths)
+            run.Error.WriteLine($"Path {one.Source} of service {one.Service} is bound to node {one.Node}");
+        run.Out.WriteLine(path);
     }
 
     private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)

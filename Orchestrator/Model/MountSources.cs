@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace Orchestrator.Orchestration;
+namespace Orchestrator.Model;
 
 /// <summary>Compares the sources of mounts: volume names, and host paths, which begin with a slash. Pure.</summary>
 internal static class MountSources
@@ -24,6 +24,17 @@ internal static class MountSources
                 parts.RemoveAt(parts.Count - 1);
         return $"/{string.Join('/', parts)}";
     }
+
+    /// <returns>normalized; null unless it is a bind mount, or a volume that binds a directory</returns>
+    public static string? HostPathOf(Mount mount)
+    {
+        var path = mount.Type == MountType.Bind ? mount.Source : VolumeDrivers.BoundPath(mount.Volume?.Driver);
+        return path is null ? null : Normalize(path);
+    }
+
+    /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
+    public static bool MayHoldData(string source) =>
+        !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
 
     /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
     public static bool Overlap(string one, string other) =>
