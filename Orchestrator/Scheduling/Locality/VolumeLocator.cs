@@ -173,7 +173,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         _draft.CopiesOf(name)
             .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Hold: null })
             .MaxBy(copy => copy.Meta.CreatedAt) is { } stale
-            ? stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [] }
+            ? stale with
+            {
+                IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
+                // Its data is outdated, so it starts a new lineage.
+                Origin = state.Level < Formats.Pods ? "" : _draft.New(name, node, task.Key).Id,
+            }
             : NewCopy(task, name, node);
 
     /// <returns>no nodes if the task may create a new copy</returns>

@@ -30,7 +30,8 @@ internal static class NodeDrain
         Flags =
         [
             Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
-            Flag.Text("--deadline", "Stop remaining tasks after this time (default 1m)", "duration"),
+            Flag.Text("--deadline", "Stop remaining tasks after this time, even beyond --max-unavailable (default 1m, "
+                + "which spares tasks with volumes and a budget)", "duration"),
             Flag.Switch("--detach", "Do not wait for the tasks to leave", "-d"),
         ],
     };
@@ -54,7 +55,7 @@ internal static class NodeDrain
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
         var warnings = movesVolumes
             ? ""
-            : await VolumeCalls.WarningsAsync(run.Api, node.Id, "the node is active again", ct);
+            : await NodeVolumes.WarningsAsync(run, node.Id, isRemoval: false, ct);
         var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
         await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
         run.Error.Write(warnings.Length > 0 ? $"{warnings}To take the volumes along, add {MoveVolumes}.\n" : "");

@@ -17,7 +17,7 @@ internal static class NodeRemove
 
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
     {
-        var warnings = await VolumeCalls.WarningsAsync(run.Api, name, "the host joins again", ct);
+        var warnings = await NodeVolumes.WarningsAsync(run, name, isRemoval: true, ct);
         warnings += await run.Api.PathWarningsAsync(name, ct);
         await NameSearch.WithHintAsync(run, NodeClient.Kind, name, (id, token) =>
             run.Api.RemoveNodeAsync(id, run.IsOn("--force"), token), ct);
