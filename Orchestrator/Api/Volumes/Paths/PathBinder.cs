@@ -21,9 +21,6 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
 
     public IEnumerable<PlacementRecord> Records => _rows.Values;
 
-    private static string OptOut =>
-        $"set {ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels";
-
     /// <summary>A new service that mounts a bound path by its absolute name runs where that path is.</summary>
     public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
     {
@@ -64,7 +61,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
             return false;
         var exists = state.ServiceNamed(user.Spec.Name) is not null;
         var isKept = home.IsConfirmed
-            ? exists || home.Paths.Any(user.Overlaps)
+            ? exists || home.Paths.Any(old => user.Overlaps(old) || user.Paths.Any(path => path.Name == old.Name))
             : exists && MayRunOn(state.Node(home.NodeId), user);
         if (!isKept)
             return false;
@@ -115,7 +112,8 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
             Warnings.Add($"{name} and {apart.PlainName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {home.Hostname} and {apart.Home!.Hostname}: they will not see each other's files");
         if (AutoscaleOptions.MostAtOnce(user.Spec) > 1 && state.Nodes.Count > 1)
-            Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, {OptOut}");
+            Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
+                + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
     }
 
     private PathHome NewHome(PathUser user, List<PathUser> group)

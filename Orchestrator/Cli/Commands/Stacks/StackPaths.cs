@@ -20,27 +20,31 @@ internal static class StackPaths
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
         var bound = (await run.Api.ListPathsAsync(ct))
-            .Where(path => path.Confirmed && specs.Exists(spec => spec.Name == path.Service))
-            .ToLookup(path => path.Name);
+            .Where(path => path.Confirmed && specs.Exists(spec => spec.Name == path.Service)).ToList();
         foreach (var (source, name) in plan.ProjectPaths)
         {
-            var mounts = specs.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source).ToList();
-            if (mounts.Count == 0 || bound[name].FirstOrDefault() is not { } old || old.Source == Normalize(source))
+            var users = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
+            if (users.Count == 0 || RelatedTo(name, users, bound) is not { } old)
+                continue;
+            var kept = Resolve(name, old.Name, old.Source);
+            if (kept == Normalize(source))
                 continue;
             // On the node itself, the user can see both folders, and may have moved the project.
+            var exists = run.Context.PathExists;
             if (old.Local && IsLocal(run, plan.Folder)
-                && (run.Context.PathExists(source) || !run.Context.PathExists(old.Source)))
+                && (exists(source) || exists(Resolve(old.Name, name, source)) || !exists(old.Source)))
             {
-                if (old.Writable)
-                    run.Error.WriteLine($"Warning: {name} is now {source}. The data in {old.Source} is not copied.");
+                if (old.Writable && old.Name == name)
+                    run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
                 continue;
             }
-            run.Error.WriteLine($"Warning: {name} stays at {old.Source} on node {old.Node}. To use {source} instead, "
+            run.Error.WriteLine($"Warning: {name} stays at {kept} on node {old.Node}. To use {source} instead, "
                 + "copy the data there and deploy on that node.");
-            mounts.ForEach(mount => mount.Source = old.Source);
+            foreach (var mount in users.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
+                mount.Source = kept;
             plan = plan with
             {
-                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(old.Source, name),
+                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(kept, name),
                 LocalFolders = plan.LocalFolders.Remove(source),
             };
         }
@@ -73,13 +77,31 @@ internal static class StackPaths
             return steps.NewFolders;
         }
         ServiceUpdateCalls.Warn(run, bound.Warnings);
-        var isHere = bound.Paths.IntersectBy(paths.Keys.Select(Normalize), path => path.Source)
-            .ToLookup(path => request.Local && bound.Paths.Any(one => one.Local && one.Source == path.Source));
-        foreach (var node in isHere[false].GroupBy(path => path.Node))
+        var sources = paths.Keys.Select(Normalize).ToHashSet();
+        sources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
+        var elsewhere = bound.Paths.Where(path => sources.Contains(path.Source)).ToList();
+        foreach (var node in elsewhere.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
             run.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");
-        return steps.NewFolders.RemoveAll(folder => isHere[false].Any(path => path.Source == Normalize(folder)));
+        return steps.NewFolders.RemoveAll(folder => elsewhere.Exists(path => path.Source == Normalize(folder)));
     }
+
+    /// <summary>The bound path of this name; for a new name, a nested one, or another of the same service.</summary>
+    private static BoundPathDto? RelatedTo(string name, List<ServiceSpecDto> users, List<BoundPathDto> bound)
+    {
+        var inFolder = bound.FindAll(path => IsInFolder(path.Name) && IsInFolder(name));
+        return bound.Find(path => path.Name == name)
+            ?? inFolder.Find(path => Contains(path.Name, name) || Contains(name, path.Name))
+            ?? inFolder.Find(path => users.Exists(user => user.Name == path.Service));
+
+        static bool IsInFolder(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
+
+        static bool Contains(string outer, string inner) => inner.StartsWith(outer + "/", StringComparison.Ordinal);
+    }
+
+    /// <summary>The absolute form of a name, in the checkout where another name has this source.</summary>
+    private static string Resolve(string name, string otherName, string otherSource) =>
+        Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
 
     /// <summary>The web UI also uses the socket, but sees no files.</summary>
     private static bool IsLocal(Invocation run, string folder) =>

@@ -1,0 +1,50 @@
+using Orchestrator.Model;
+
+namespace Orchestrator.Tests.Volumes;
+
+internal sealed class DataWarningTests
+{
+    private const string Create = "service create -d --no-resolve-image --name shop_db";
+    private const string StartFirst = "order start-first";
+
+    [TestCase("--update-order start-first --mount src=data,dst=/d", true)]
+    [TestCase("--rollback-order start-first --mount src=data-{{.Task.Slot}},dst=/d", true)]
+    [TestCase("--update-order start-first --mode global --mount type=bind,src=/srv/pg,dst=/d", true)]
+    [TestCase("--update-order start-first --mount src=data,dst=/d,ro", false)]
+    [TestCase("--update-order start-first --mount src=data-{{.Task.ID}},dst=/d", false)]
+    [TestCase("--update-order start-first --mount type=bind,src=/run/app.sock,dst=/app.sock", false)]
+    public async Task Start_first_gets_a_warning_if_two_tasks_would_write_to_the_same_files(string flags, bool warns)
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        Assert.That(await shop.SucceedAsync($"{Create} {flags} app"), warns ? Does.Contain(StartFirst) : Is.Empty);
+    }
+
+    [TestCase("service update -d --update-order start-first shop_db")]
+    [TestCase("service rollback -d shop_db")]
+    [TestCase("service rollback -d --to 1 shop_db")]
+    public async Task Every_command_that_sets_start_first_warns(string command)
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        Assert.That(await shop.DeployAsync("db: volumes: ['./pg:/d'], deploy: {update_config: {order: start-first}}"), Does.Contain(StartFirst));
+        Assert.That(await shop.SucceedAsync("service update -d --update-order stop-first shop_db"), Does.Not.Contain(StartFirst));
+        Assert.That(await shop.SucceedAsync(command), Does.Contain(StartFirst));
+    }
+
+    [Test]
+    public async Task The_first_command_in_the_advice_for_a_lost_node_is_the_restore([Values] bool isRemoved)
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        await shop.SucceedAsync("namespace create blue");
+        shop.Cluster.Set(Availability.Pause, "a", "c");
+        await shop.SucceedAsync($"{Create} --namespace blue --mount src=data,dst=/d app");
+        shop.Cluster.Set(Availability.Active, "a", "c");
+        shop.Cluster.Set(NodeState.Down, "b");
+        if (isRemoved)
+            await shop.SucceedAsync("node rm b");
+
+        var explanation = (await shop.RunAsync("explain service --namespace blue shop_db")).Out;
+        Assert.That(shop.Cluster.ReasonOf(shop.IdOf("db")).Split("swarmnet ")[1], Does.StartWith("volume restore data --namespace blue;"));
+        Assert.That(explanation.Split('\n').Where(line => line.Contains("volume reset", StringComparison.Ordinal)),
+            Is.Not.Empty.And.All.Match("volume restore.*volume reset"));
+    }
+}
