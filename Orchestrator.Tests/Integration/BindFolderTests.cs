@@ -34,7 +34,7 @@ internal sealed class BindFolderTests
         await daemon.InitAsync();
         var (first, second) = ($"{daemon.Scratch}/first", $"{daemon.Scratch}/second");
         await DeployAsync(first);
-        var node = (await daemon.SwarmnetAsync("node", "ls", "-q")).Succeeded().Out.Trim();
+        var node = (await daemon.SwarmnetAsync("node", "ls", "-q")).Succeeded();
         (await daemon.SwarmnetAsync("volume", "reset", "--node", node, first)).Succeeded();
 
         Assert.That(await DeployAsync(second), Does.Contain($"{first}/pg"));
@@ -48,7 +48,7 @@ internal sealed class BindFolderTests
             var file = $"{Directory.CreateDirectory(folder).FullName}/compose.yaml";
             await File.WriteAllTextAsync(file, "services: {db: {image: db, network_mode: host, deploy: {replicas: 0}, volumes: ['./pg:/d']}}");
             (await daemon.SwarmnetAsync("stack", "deploy", "-d", "--resolve-image", "never", "-c", file, "shop")).Succeeded();
-            return (await daemon.SwarmnetAsync("service", "inspect", "--format", "{{json .Spec}}", "shop_db")).Succeeded().Out;
+            return (await daemon.SwarmnetAsync("service", "inspect", "--format", "{{json .Spec}}", "shop_db")).Succeeded();
         }
     }
 }

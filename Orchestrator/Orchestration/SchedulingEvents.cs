@@ -73,6 +73,9 @@ internal static class SchedulingEvents
         // Others may wait until it has a node; also when it gives up waiting for one, they are looked at again.
         if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (Waits(old) && !Waits(task)))
             happened |= WakeEvents.TaskPlaced;
+        // A task that shares this one is not placed while it is suspended.
+        if (old?.Suspension is not null && task?.Suspension is null)
+            happened |= WakeEvents.TaskPlaced;
         if (task is not null && old is not null && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
             || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old)))
             happened |= WakeEvents.Queues;

@@ -34,6 +34,9 @@ internal sealed class Stack
     /// <inheritdoc cref="ComposeInput.Builds"/>
     public bool Builds { get; init; }
 
+    /// <inheritdoc cref="ComposeInput.Namespace"/>
+    public string Namespace { get; init; } = "";
+
     /// <summary>By image name: services may share a build.</summary>
     public Dictionary<string, PlannedBuild> BuiltImages { get; } = new(StringComparer.Ordinal);
 

@@ -1,5 +1,4 @@
 using Orchestrator.Allocation.Volumes;
-using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Store;

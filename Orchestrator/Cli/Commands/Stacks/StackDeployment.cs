@@ -72,7 +72,16 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
         foreach (var file in files)
         {
             log.WriteLine($"Removing {kind.Word} {file.Spec.Name}");
-            await GuardAsync(file.Spec.Name!, () => run.Api.RemoveFileAsync(kind, file.Id, ct));
+            try
+            {
+                await GuardAsync(file.Spec.Name!, () => run.Api.RemoveFileAsync(kind, file.Id, ct));
+            }
+            catch (CliException e) when (e.Code == ErrorCodes.InUse && !steps.Services.IsEmpty)
+            {
+                // An update falls back to the previous spec if it fails.
+                run.Error.WriteLine(
+                    $"Warning: kept {kind.Word} {e.Message}. Run the command again later to remove it.");
+            }
         }
     }
 
