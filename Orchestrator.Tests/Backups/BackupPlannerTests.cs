@@ -168,32 +168,6 @@ internal sealed class BackupPlannerTests
     }
 
     [Test]
-    public void The_retention_pauses_after_a_failover_until_a_manual_backup_or_a_restore([Values] bool restores)
-    {
-        _cluster.Update(_db, VolumeCluster.OptedOut);
-        Assert.That(BackUp(), Is.EqualTo((1, false)));
-        _cluster.Set(NodeState.Down, "a");
-        _cluster.Plane.Advance(TimeSpan.FromHours(1));
-        _cluster.Run();
-        Assert.That((BackUp(), BackUp()), Is.EqualTo(((0, true), (0, true))));
-        _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
-        if (restores)
-            Finish(Queue("data", restoreOn: "c"));
-        else
-            BackUp(isManual: true);
-        Assert.That(BackUp(), Is.EqualTo((1, false)));
-
-        (int Kept, bool IsWarned) BackUp(bool isManual = false)
-        {
-            _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
-            var id = Queue("data");
-            Apply([Change.Update(Find(id) with { IsManual = isManual, Settings = Settings with { Retention = new() { Last = 1 } } })]);
-            Finish(id);
-            return (Find(id).Settings.Retention.Last, Find(id).Warning.Contains("was replaced"));
-        }
-    }
-
-    [Test]
     public void A_switch_to_a_filled_copy_keeps_the_lineage()
     {
         var (draft, old) = (new VolumeDraft(State, Now), State.Volumes.Values.Single());
@@ -212,8 +186,8 @@ internal sealed class BackupPlannerTests
         ResticSnapshot[] snapshots =
             [new() { Id = "aaaaaaaa", Tags = own }, new() { Id = "bbbbbbbb", Tags = ["cluster=other"] }, new() { Id = "cccccccc00", Tags = own }];
         Step(id, new ResticResult { Snapshots = [.. snapshots.Skip(hasOwn ? 0 : 1)] });
-        Assert.That((Find(id).Snapshot, Find(id).Warning),
-            Is.EqualTo(hasOwn ? ("aaaaaaaa", "") : ("bbbbbbbb", "snapshot bbbbbbbb was taken by another cluster, other")));
+        Assert.That((Find(id).Snapshot, Find(id).Warning.Contains("was taken by another cluster, other")),
+            Is.EqualTo(hasOwn ? ("aaaaaaaa", false) : ("bbbbbbbb", true)));
     }
 
     [Test]
@@ -331,7 +305,7 @@ internal sealed class BackupPlannerTests
     {
         foreach (var copy in State.Volumes.Values.Where(copy => copy.IsIncomplete && run.Phase == BackupPhase.Restoring))
             _cluster.AddToEngine(copy.NodeId.Value, copy.EngineName, copy.Id);
-        Apply(new RunTransitions(State, run, Now).After(result));
+        Apply(new RunTransitions(State, run, Now).After(result, [new(run.Volume, Settings.Repository, run.IsRestore ? result : new())]));
     }
 
     /// <returns>the phase whose step has ended, before the cluster reacts to that; null if the run has no step</returns>

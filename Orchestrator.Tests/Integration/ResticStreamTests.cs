@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Orchestrator.Agents.Backups;
 using Orchestrator.Api;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Leader;
 using Orchestrator.Leader.Backups;
 using Orchestrator.Model;
@@ -68,6 +67,8 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         await MustAsync(Prune, _request with { Retention = new() { Last = 1 } });
         Assert.That(SnapshotIds(), Is.EquivalentTo([foreign.Snapshot[..8], moved.Snapshot[..8]]));
         Assert.That((await MustAsync(ResticOperation.List, _request with { Snapshot = foreign.Snapshot })).Snapshots, Has.Length.EqualTo(1));
+        await MustAsync(Prune, _request with { Forget = [moved.Snapshot] });
+        Assert.That(SnapshotIds(), Is.EqualTo([foreign.Snapshot[..8]]));
     }
 
     [Test]
@@ -208,6 +209,37 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
         var result = await RunAsync(operation);
         Assert.That((result.Error.Length == 0, result.Warning.Length > 0, File.Exists(_root.Child("restic.forgotten"))),
             Is.EqualTo((isKept, isKept, !isKept)), result.Error);
+    }
+
+    [TestCase("/bin/rm _data/file", "$PWD/_data/file", true)]
+    [TestCase("/bin/rm _data/file", "_data/file", true)]
+    [TestCase("for i in $(seq 50); do /bin/rm _data/file; echo >_data/file; done", "_data/file", true)]
+    [TestCase("true", "_data/file", false)]
+    public async Task An_error_without_a_cause_is_tolerated_only_if_the_file_was_deleted(string change, string item, bool isKept)
+    {
+        await UseScriptAsync($$"""
+            [ "$1" = forget ] && exit
+            {{change}}
+            echo '{"message_type":"error","error":{},"during":"archival","item":"'"{{item}}"'"}' >&2
+            echo '{"message_type":"summary","snapshot_id":"01234567"}'
+            exit 3
+            """);
+        Assert.That((await RunAsync(BackUpLive)).Error, isKept ? Is.Empty : Does.Contain("could not be read"));
+    }
+
+    [Test]
+    public async Task An_old_restic_is_refused_before_a_backup([Values(Check, Prepare)] ResticOperation operation)
+    {
+        await UseScriptAsync("echo 'restic 0.12.1 compiled with go1.18.1 on linux/amd64'");
+        Assert.That((await RunAsync(operation)).Error, Does.Contain("restic 0.12.1 is too old"));
+    }
+
+    [Test]
+    public async Task The_OOM_killer_prefers_restic()
+    {
+        await UseScriptAsync("""cat /proc/$$/oom_score_adj >"$0.score"; echo restic 0.18.1-dev""");
+        await MustAsync(Check);
+        Assert.That(await File.ReadAllTextAsync(_root.Child("restic.score")), Is.EqualTo("500\n"));
     }
 
     async Task<NodeStream> INodeStreams.OpenAsync(NodeId node, StreamRequest request, CancellationToken ct)

@@ -119,6 +119,8 @@ public sealed record BackupRetention
     [Key(3)] public int Weekly { get; init; }
 
     [Key(4)] public int Monthly { get; init; }
+
+    public bool KeepsAll => Last + Hourly + Daily + Weekly + Monthly == 0;
 }
 
 public enum BackupConsistency

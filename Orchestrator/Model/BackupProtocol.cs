@@ -42,15 +42,19 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Files modified since then, by the node's clock, are read even if they equal the parent's.</summary>
     [Key(8)] public DateTimeOffset? RereadSince { get; init; }
 
+    /// <summary>Replaces <see cref="Forget"/> if the manager or the agent is older than 0.4.</summary>
     [Key(9)] public BackupRetention Retention { get; init; } = new();
 
     /// <summary>restic is stopped when it makes no progress for this long.</summary>
     [Key(10)] public TimeSpan StallLimit { get; init; }
+
+    /// <summary>Ids of the snapshots to prune. Needs <see cref="AgentAbilities.DataSafety"/>.</summary>
+    [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 }
 
 public enum ResticOperation
 {
-    /// <summary>Only checks that restic is installed.</summary>
+    /// <summary>Only checks that a supported version of restic is installed.</summary>
     Check = 0,
 
     List = 1,
@@ -140,6 +144,9 @@ public sealed record ResticResult
     [Key(6)] public DateTimeOffset? StartedAt { get; init; }
 
     [Key(7)] public bool IsNewRepository { get; init; }
+
+    /// <summary>The repository is a folder on a network file system, so it outlives the node.</summary>
+    [Key(8)] public bool IsOnNetworkStorage { get; init; }
 }
 
 [MessagePackObject]

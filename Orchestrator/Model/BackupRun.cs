@@ -59,11 +59,32 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(19)] public string Warning { get; init; } = "";
 
-    /// <summary>The <see cref="Model.Volume.Lineage"/> to whose backups the retention applies after this run.</summary>
+    /// <summary>
+    /// Of a backup: the <see cref="Model.Volume.Lineage"/> of the volume's accepted data. Of a restore: the lineage
+    /// that the volume gets; empty to keep its own.
+    /// </summary>
     [Key(20)] public string Lineage { get; init; } = "";
 
-    /// <summary>A user started the backup, and so accepts the volume's current data.</summary>
+    /// <summary>A user started the backup.</summary>
     [Key(21)] public bool IsManual { get; init; }
+
+    /// <summary>Id of the first of the runs that share one stop of the tasks; empty for a run of its own.</summary>
+    [Key(22)] public string Group { get; init; } = "";
+
+    /// <summary>The user confirms that the volume's current data supersedes that of its earlier snapshots.</summary>
+    [Key(23)] public bool AcceptsData { get; init; }
+
+    /// <summary>The restore leaves out the volumes that were saved in the same stop.</summary>
+    [Key(24)] public bool IsAlone { get; init; }
+
+    /// <summary>Plain names of the tasks' other volumes that the author of the restore must not replace.</summary>
+    [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
+
+    /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
+    [Key(26)] public bool IsOnNetworkStorage { get; init; }
+
+    /// <summary>It prepares and prunes for its whole group.</summary>
+    public bool IsFirst => Group.Length == 0 || Group == Id;
 
     public string Key => Id;
 
@@ -77,6 +98,9 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     /// <summary>Equal for the runs of one volume, and for those of the cluster state.</summary>
     public string Subject => BackupPolicy.KeyOf(Namespace, Volume);
+
+    public BackupRun Warned(string warning) =>
+        warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

@@ -44,6 +44,7 @@ internal static class BackupRoutes
         },
         new($"POST {path}/runs", $"start{noun}Backup", $"Start a backup of {subject}")
         {
+            Parameters = parameters is [] ? [] : [new("accept", "`true` accepts the current data of a volume that was replaced.")],
             Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto), Errors = [400, 404],
         },
         new($"POST {path}/cancel", $"cancel{noun}Backup", $"Cancel the unfinished backups and restores of {subject}")
@@ -55,5 +56,5 @@ internal static class BackupRoutes
             Request = RouteBody.Of(VolumeBackupJson.Wire.SnapshotQueryDto),
             Response = RouteBody.Of(VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto), Errors = [400, 404, 409],
         },
-    }.Select(row => row with { Parameters = parameters });
+    }.Select(row => row with { Parameters = [.. parameters, .. row.Parameters] });
 }

@@ -57,8 +57,9 @@ internal sealed class ResticSession(
     {
         try
         {
-            var process = new ResticProcess(
-                ResticProgram.Find(searchPath), request.Access, home, request.StallLimit, time);
+            // A check has no limit of its own.
+            var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.Lease;
+            var process = new ResticProcess(ResticProgram.Find(searchPath), request.Access, home, stallLimit, time);
             var repository = new ResticRepository(process, request, time);
             _meter = process.Meter;
             try
@@ -81,9 +82,9 @@ internal sealed class ResticSession(
     private async Task<ResticResult> ExecuteAsync(ResticRepository repository, CancellationToken ct) =>
         request.Operation switch
         {
-            ResticOperation.Check => new ResticResult(),
+            ResticOperation.Check => await repository.CheckVersionAsync(ct),
             ResticOperation.List => await repository.ListAsync(creates: false, ct),
-            ResticOperation.Prepare => await repository.ListAsync(creates: true, ct),
+            ResticOperation.Prepare => await repository.PrepareAsync(ct),
             ResticOperation.Precopy or ResticOperation.BackUpLive or ResticOperation.BackUpStopped =>
                 await repository.BackUpAsync(await LocateAsync(ct), ct),
             ResticOperation.BackUpStream => await repository.BackUpAsync(WriteInputAsync, ct),
@@ -102,7 +103,8 @@ internal sealed class ResticSession(
             && await Volumes.FindVolumeUserAsync(request.Volume!, ct) is { } user)
             throw new ResticException($"container {user} is using the volume: stop it, or use --consistency live");
         return await Volumes.LocateVolumeAsync(request.Volume!, ct)
-            ?? throw new ResticException("the volume is missing: see swarmnet volume ls");
+            ?? throw new ResticException(
+                $"the volume is missing: see swarmnet volume ls{Namespaces.Flag(request.Access.Namespace)}");
     }
 
     private async Task WriteInputAsync(Stream target, CancellationToken ct)

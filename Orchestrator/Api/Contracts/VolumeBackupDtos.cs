@@ -102,6 +102,9 @@ public sealed record BackupRunDto
 
     public string? Snapshot { get; set; }
 
+    /// <summary>The other volumes that are saved or restored in the same stop.</summary>
+    public IReadOnlyList<string>? Together { get; set; }
+
     public long BytesDone { get; set; }
 
     public long BytesTotal { get; set; }
@@ -135,13 +138,13 @@ public sealed record VolumeRestoreDto
     /// <summary>Absent: the policy's.</summary>
     public BackupRepositoryDto? Repository { get; set; }
 
-    /// <summary>Absent: the volume's current node.</summary>
+    /// <summary>Absent: the volume's current node, or another one if that is unavailable.</summary>
     public string? Node { get; set; }
 
-    /// <summary>An ID or its prefix. Absent: the newest snapshot.</summary>
+    /// <summary>An ID or its prefix. Absent: the newest good snapshot.</summary>
     public string? Snapshot { get; set; }
 
-    /// <summary>The volume of which the snapshot was taken, if it is another one.</summary>
+    /// <summary>The volume of which the snapshot was taken. If present, only one volume is restored.</summary>
     public string? From { get; set; }
 
     /// <summary>Runs in the volume's task, and reads a dump from standard input.</summary>
@@ -160,6 +163,12 @@ public sealed record VolumeSnapshotDto
 
     /// <summary>ID of the cluster that took the snapshot; absent if this one did.</summary>
     public string? OtherCluster { get; set; }
+
+    /// <summary>It was taken after the volume was replaced, so it is not restored by default.</summary>
+    public bool Replaced { get; set; }
+
+    /// <summary>The other volumes that were saved in the same stop.</summary>
+    public IReadOnlyList<string>? Together { get; set; }
 
     /// <summary>0 if restic is older than 0.17.</summary>
     public long Bytes { get; set; }

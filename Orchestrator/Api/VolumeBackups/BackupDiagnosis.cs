@@ -9,7 +9,8 @@ namespace Orchestrator.Api.VolumeBackups;
 /// <summary>The backup checks of <c>doctor</c>, and the warnings about a policy that was just set.</summary>
 internal static class BackupDiagnosis
 {
-    private const string Check = "backups";
+    public const string Check = "backups";
+
     private const int MaxFindings = 20;
     private const int MaxCheckedNodes = 50;
 
@@ -22,7 +23,7 @@ internal static class BackupDiagnosis
         var missing = await MissingProgramsAsync(manager, state, catalog.Policies, ct);
         return missing.Select(text => new Finding(
                 Severity.Error, Check, text, "backups and restores on this node fail", "install it on that node"))
-            .Concat(Of(state, manager.Time.GetUtcNow())).Take(MaxFindings);
+            .Concat(Of(state, manager.Time.GetUtcNow())).Take(MaxFindings).Concat(BackupCoverage.Of(state));
     }
 
     public static IEnumerable<Finding> Of(StateSnapshot state, DateTimeOffset now)
@@ -33,7 +34,9 @@ internal static class BackupDiagnosis
             if (!catalog.VolumesOf(policy).Any())
                 yield return new(Severity.Warn, Check,
                     $"the backup policy of {BackupCatalog.Describe(policy.Namespace, policy.Volume)} covers no volume",
-                    "nothing is backed up", "check the name with swarmnet volume ls, or remove the policy with --rm");
+                    "nothing is backed up",
+                    $"check the name with swarmnet volume ls{Namespaces.Flag(policy.Namespace)}, or remove the policy: "
+                    + $"swarmnet volume backup --rm {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}");
             foreach (var status in catalog.StatusOf(policy, now))
             {
                 var subject = BackupCatalog.Describe(policy.Namespace, status.Volume);
@@ -69,6 +72,7 @@ internal static class BackupDiagnosis
                 + ". Unless it is a shared mount, each node has its own, and the backups are lost with the node");
         if (policy.Settings.Consistency == BackupConsistency.Live)
             warnings.Add("a live copy of a database may be unusable: prefer --consistency stop, or a dump --command");
+        warnings.AddRange(BackupCoverage.WarningsOf(state, policy));
         return warnings;
     }
 

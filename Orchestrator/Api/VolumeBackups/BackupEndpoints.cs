@@ -122,11 +122,13 @@ internal sealed class BackupEndpoints(ApiContext context)
         await manager.UntilAcceptedAsync(state =>
         {
             var writes = new BackupWrites(manager, state, name);
-            runs = writes.Start();
+            runs = writes.Start(acceptsData: http.Flag("accept"));
             // Writing the policy orders this request with the schedule and with other requests.
             return runs.Where(run => run.Meta.Version == 0).Select(Change.Create).Prepend(Change.Update(writes.Policy));
         }, http.RequestAborted);
-        await RespondAsync(http, manager.State, runs, []);
+        var latest = manager.State;
+        await RespondAsync(http, latest, runs, BackupCoverage.WarningsOf(
+            latest, manager.Namespace, runs.Where(run => !run.IsCluster).Select(run => run.Volume)));
     }
 
     private async Task RestoreAsync(HttpContext http)
@@ -137,8 +139,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         BackupRun run = null!;
         await manager.UntilAcceptedAsync(
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
-        var latest = manager.State;
-        await RespondAsync(http, latest, [run], new RestoreRequest(manager, latest, name, dto).WarningsOf(run));
+        await RespondAsync(http, manager.State, [run], []);
     }
 
     private async Task ListSnapshotsAsync(HttpContext http)
@@ -158,7 +159,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var request = new ResticStreamRequest
         {
             Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, space, repository),
-            Host = SnapshotNames.HostOf(space, name), StallLimit = ResticExchange.ListStallLimit,
+            Host = SnapshotNames.HostOf(space, name), StallLimit = StepPlan.ListStallLimit,
         };
         try
         {
@@ -166,8 +167,9 @@ internal sealed class BackupEndpoints(ApiContext context)
                 throw ApiException.Unavailable("too many snapshot listings are in progress: try again");
             var result = await new ResticExchange(manager.Streams, manager.Time)
                 .TryAsync(node.Id, request, http.RequestAborted);
+            var lineage = new VolumeLineage(state, new BackupCatalog(state), space, name, result.Snapshots);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
-                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, state.Cluster!.Id))]
+                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, state.Cluster!.Id, lineage))]
                 : throw ApiException.Conflict(
                     $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);

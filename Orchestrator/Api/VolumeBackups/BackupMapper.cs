@@ -78,6 +78,8 @@ internal static class BackupMapper
         Phase = WordOf(run.Phase),
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
         Snapshot = Wire.OrNull(run.Snapshot),
+        Together = run.Group.Length == 0 ? null
+            : [.. RunGroups.MembersOf(state, run).Select(member => member.Volume).Except([run.Volume])],
         BytesDone = run.BytesDone,
         BytesTotal = run.BytesTotal,
         Downtime = run.Downtime.Ticks * TimeSpan.NanosecondsPerTick,
@@ -88,9 +90,11 @@ internal static class BackupMapper
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
-    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, ClusterId cluster) => new()
+    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, ClusterId cluster, VolumeLineage lineage) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
         OtherCluster = SnapshotNames.OtherClusterOf(snapshot, cluster),
+        Replaced = lineage.IsReplaced(snapshot),
+        Together = SnapshotNames.SetOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
     };
 }

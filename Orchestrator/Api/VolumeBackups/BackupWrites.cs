@@ -1,4 +1,5 @@
 using Orchestrator.Api.Backups;
+using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
@@ -97,15 +98,21 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     }
 
     /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>
-    public BackupRun[] Start()
+    public BackupRun[] Start(bool acceptsData)
     {
+        if (acceptsData && name.Length == 0)
+            throw ApiException.Bad("--accept applies only to volumes");
+        if (acceptsData)
+            ClusterLevel.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
         var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == name).ToArray();
         return volumes.Length == 0 ? throw VolumeView.NotFound(name) :
         [
             .. volumes.Select(volume => _catalog.BackupsOf(policy.Namespace, volume)
-                .FirstOrDefault(run => run is { IsManual: true, Error.Length: 0, Phase: < BackupPhase.Saving })
-                ?? BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now) with { IsManual = true }),
+                .FirstOrDefault(run => run is { IsManual: true, Error.Length: 0, Phase: < BackupPhase.Saving }
+                    && (run.AcceptsData || !acceptsData))
+                ?? BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now)
+                    with { IsManual = true, AcceptsData = acceptsData }),
         ];
     }
 

@@ -5,7 +5,6 @@ using Orchestrator.Api.Services;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Orchestration.Backups;
-using Orchestrator.Scheduling;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
 
@@ -18,16 +17,15 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     private const int MaxRestores = 16;
 
     private readonly Volume[] _copies = BackupCatalog.ActiveCopies(state, manager.Namespace, name);
-
-    private IEnumerable<ServiceTask> Users => _copies.SelectMany(new VolumeView(state).UsersOf);
+    private readonly VolumeUsers _users = new(state);
 
     public BackupRun ToRun()
     {
         manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
-        // The tasks may execute what the snapshot holds.
-        foreach (var task in Users)
-            ServicePrivileges.RequireToEnter(manager, state, task);
-        var open = state.All(StoredKinds.BackupRuns).Values.Where(run => run is { IsRestore: true, IsOver: false });
+        RequireAccess(name);
+        // A volume that is only restored along with another one can be restored again afterwards.
+        var open = state.All(StoredKinds.BackupRuns).Values
+            .Where(run => run is { IsRestore: true, IsOver: false, IsFirst: true });
         if (open.Any(run => run.Volume == name))
             throw ApiException.Conflict($"volume {name} is already being restored", ErrorCodes.InUse);
         if (open.Count() >= MaxRestores)
@@ -55,6 +53,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             },
         };
         BackupRequests.VolumeName(manager.Namespace, name, allowsTemplate: false);
+        if (command.IsEmpty && state.Level >= Formats.DataSafety)
+            run = run with { IsAlone = dto.From is not null, ForbiddenVolumes = [.. ForbiddenSiblings()] };
         if (command.IsEmpty)
             return run with { NodeId = Target().Id };
         if (dto.Node is not null)
@@ -63,34 +63,38 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         return run;
     }
 
-    /// <summary>A task needs all its volumes on one node.</summary>
-    public IEnumerable<string> WarningsOf(BackupRun run) => run.NodeId is not { } node ? [] : Users
-        .SelectMany(task => VolumeMounts.Of(state, task)).Select(mount => EngineNames.Plain(mount.Name)).Distinct()
-        .Where(other => other != name).SelectMany(other => BackupCatalog.ActiveCopies(state, run.Namespace, other))
-        .Where(copy => copy.IsBound && copy.NodeId != node)
-        .Select(copy => $"the same tasks mount volume {copy.PlainName} on node {copy.Hostname}, and will wait until "
-            + "both volumes are on one node: restore or move that one too");
+    /// <summary>The volume's tasks may execute what the snapshot holds.</summary>
+    private void RequireAccess(string volume)
+    {
+        foreach (var task in BackupCatalog.ActiveCopies(state, manager.Namespace, volume).SelectMany(_users.UsersOf))
+            ServicePrivileges.RequireToEnter(manager, state, task);
+    }
+
+    /// <summary>Only the snapshot tells which siblings are restored too, so a denial is recorded for then.</summary>
+    private List<string> ForbiddenSiblings()
+    {
+        List<string> forbidden = [];
+        foreach (var volume in new VolumeSiblings(state, manager.Namespace).Connected(name, _ => true))
+        {
+            try
+            {
+                RequireAccess(volume);
+            }
+            catch (ApiException)
+            {
+                forbidden.Add(volume);
+            }
+        }
+        return forbidden;
+    }
 
     private Node Target()
     {
-        var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).Take(2).ToArray();
+        var targets = new RestoreTargets(state, manager.Namespace, name);
         var target = dto.Node is { } given
             ? Lookups.Node(state, given.Length > 0 ? given : throw ApiException.Bad("the node is empty"))
-            : _copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node is { IsReady: true })
-                ?? (usable is [var only] ? only : throw ApiException.Bad(
-                    $"volume {name} is on no available node: choose the node for the restored copy with --node"));
-        return ProblemOf(target) is { } problem ? throw ApiException.Conflict(problem) : target;
-    }
-
-    private string? ProblemOf(Node node)
-    {
-        var host = node.Description.Hostname;
-        return RunTransitions.ProblemOf(node, host)
-            ?? (!node.IsReady ? $"node {host} is not ready"
-            : node.Spec.Availability == Availability.Drain ? $"node {host} is drained: choose another one with --node"
-            : !node.Description.Abilities.HasFlag(AgentAbilities.Volumes) ? $"the runtime of node {host} has no volumes"
-            : Users.Select(state.SpecOf).FirstOrDefault(spec => !PlacementFit.Allows(node, spec)) is { } excluded
-                ? $"the constraints of service {excluded.Name} exclude node {host}: change them, or choose another node"
-            : null);
+            : targets.Default() ?? throw ApiException.Bad($"no node can take volume {name}: " + string.Join(
+                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(targets.ProblemOf)));
+        return targets.ProblemOf(target) is { } problem ? throw ApiException.Conflict(problem) : target;
     }
 }

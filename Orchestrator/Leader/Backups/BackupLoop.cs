@@ -9,6 +9,9 @@ namespace Orchestrator.Leader.Backups;
 /// <summary>The leader's loop: proposes the decisions about runs, and owns one worker for each run's step.</summary>
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
+    /// <summary>Each step is a restic process on the group's node.</summary>
+    private const int MaxStepsOfGroup = 4;
+
     private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(500);
 
@@ -60,6 +63,9 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
                 await step.Life.CancelAsync();
         foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_steps.ContainsKey(run.Id)))
         {
+            if (run.Group.Length > 0
+                && _steps.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxStepsOfGroup)
+                continue;
             var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
             _steps[run.Id] = new Step(life, WorkAsync(run, life.Token));
         }

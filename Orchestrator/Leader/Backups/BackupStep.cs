@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Orchestrator.Model;
 using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
@@ -9,71 +8,42 @@ namespace Orchestrator.Leader.Backups;
 internal sealed class BackupStep(
     BackupContext context, StateSnapshot state, BackupRun run, Action<ResticReport> progress)
 {
-    private static readonly TimeSpan StallLimit = TimeSpan.FromMinutes(15);
-    private static readonly TimeSpan StallLimitWhileStopped = TimeSpan.FromMinutes(2);
+    private readonly StepPlan _plan = new(state, run);
 
-    private NodeId Node => run.NodeId ?? context.Self;
-
-    /// <summary>The copy that the step reads or fills.</summary>
-    private Volume Copy => state.Volumes.StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{Node.Value}/")
-        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run)
-            && (run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive))
-        ?? throw BackupRunException.Conflict("the volume was replaced meanwhile");
+    public IReadOnlyList<VolumeListing> Listings => _plan.Listings;
 
     /// <exception cref="BackupRunException">a retry will not help</exception>
     /// <exception cref="NodeStreamException">the node is unavailable</exception>
     /// <exception cref="IOException">the connection was lost</exception>
-    public Task<ResticResult> RunAsync(CancellationToken ct)
+    public async Task<ResticResult> RunAsync(CancellationToken ct)
     {
-        var request = new ResticStreamRequest
+        foreach (var call in _plan.Calls())
         {
-            RunId = run.Id,
-            Access = RepositorySecrets.Resolve(state, run.Namespace, run.Settings.Repository),
-            Host = SnapshotNames.HostOf(run.Namespace, run.IsRestore ? run.Source : run.Volume),
-            Tags = SnapshotNames.TagsOf(run, state.Cluster!.Id),
-            Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
-            FileName = SnapshotNames.FileOf(run),
-            StallLimit = StallLimit,
-        };
-        return (run.Phase, SnapshotNames.KindOf(run)) switch
-        {
-            (BackupPhase.Preparing, _) => Call(
-                run.IsRestore ? ResticOperation.List : ResticOperation.Prepare,
-                request with { StallLimit = ResticExchange.ListStallLimit }),
-            (BackupPhase.Precopying, _) => OnCopy(ResticOperation.Precopy, request),
-            (BackupPhase.Saving, SnapshotNames.Stop) => OnCopy(
-                ResticOperation.BackUpStopped,
-                request with { RereadSince = run.PrecopiedAt, StallLimit = StallLimitWhileStopped }),
-            (BackupPhase.Saving, SnapshotNames.Live) => OnCopy(ResticOperation.BackUpLive, request),
-            (BackupPhase.Saving, SnapshotNames.Dump) => Save(Command().ExportAsync),
-            (BackupPhase.Saving, _) => Save(WriteClusterAsync),
-            (BackupPhase.Pruning, _) when !BackupPlanner.MayPrune(state, run) =>
-                throw BackupRunException.Conflict("a restore is reading the repository"),
-            (BackupPhase.Pruning, _) => Call(
-                ResticOperation.Prune,
-                request with { Tags = SnapshotNames.OwnerTags(state.Cluster.Id), Retention = run.Settings.Retention }),
-            (BackupPhase.Restoring, _) => OnCopy(ResticOperation.RestoreFiles, request),
-            (BackupPhase.Importing, _) => Command().ImportAsync(
-                (sink, token) =>
-                    new ResticExchange(context.Streams, context.Time) { Progress = progress, Output = sink }
-                        .RunAsync(Node, request with { Operation = ResticOperation.RestoreStream }, token),
-                ct),
-            _ => throw new UnreachableException(),
-        };
-
-        Task<ResticResult> Call(ResticOperation operation, ResticStreamRequest details) =>
-            new ResticExchange(context.Streams, context.Time) { Progress = progress }
-                .RunAsync(Node, details with { Operation = operation }, ct);
-
-        Task<ResticResult> OnCopy(ResticOperation operation, ResticStreamRequest details) =>
-            Call(operation, details with { Volume = VolumeReference.To(Copy) });
-
-        Task<ResticResult> Save(Func<ResticExchange.Sink, CancellationToken, Task> input) =>
-            new ResticExchange(context.Streams, context.Time) { Progress = progress, Input = input }
-                .RunAsync(Node, request with { Operation = ResticOperation.BackUpStream }, ct);
+            var access = RepositorySecrets.Resolve(state, run.Namespace, call.Repository);
+            var result = await SendAsync(call.Request with { Access = access }, ct);
+            call.Result = result with { Error = BackupWorker.Clean(result.Error) };
+        }
+        return _plan.Result;
     }
 
-    private DumpCommand Command() => new(context.Streams, CommandTargets.Find(state, run, Copy), run.Settings.Command);
+    private Task<ResticResult> SendAsync(ResticStreamRequest request, CancellationToken ct)
+    {
+        return request.Operation switch
+        {
+            ResticOperation.BackUpStream => Send(run.IsCluster ? WriteClusterAsync : Command().ExportAsync, null, ct),
+            ResticOperation.RestoreStream => Command().ImportAsync((sink, token) => Send(null, sink, token), ct),
+            _ => Send(null, null, ct),
+        };
+
+        Task<ResticResult> Send(
+            Func<ResticExchange.Sink, CancellationToken, Task>? input, ResticExchange.Sink? output,
+            CancellationToken token) =>
+            new ResticExchange(context.Streams, context.Time) { Progress = progress, Input = input, Output = output }
+                .RunAsync(run.NodeId ?? context.Self, request, token);
+    }
+
+    private DumpCommand Command() =>
+        new(context.Streams, CommandTargets.Find(state, run, _plan.Copy), run.Settings.Command);
 
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)
     {

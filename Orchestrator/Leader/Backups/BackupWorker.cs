@@ -12,9 +12,6 @@ internal sealed record BackupContext(
 /// <summary>Executes the step of one phase of a run, and stores its progress and result.</summary>
 internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
 {
-    /// <summary>Covers restarts of the agent and changes of leader. A restore command runs only once.</summary>
-    public const int MaxAttempts = 4;
-
     /// <summary>The attempts together outlast <see cref="ResticStreamRequest.Lease"/>.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
@@ -28,6 +25,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private static readonly TimeSpan ShortLockLimit = TimeSpan.FromSeconds(30);
 
     private volatile ResticReport? _progress;
+    private IReadOnlyList<VolumeListing> _listings = [];
 
     /// <summary>Makes one attempt. The loop starts another worker if the run is still in this phase.</summary>
     /// <exception cref="ProposalException">a write may have been lost</exception>
@@ -35,7 +33,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     {
         if (Find(context.Store.Current) is not { } run)
             return;
-        if (run.Attempts >= (phase == BackupPhase.Importing ? 1 : MaxAttempts))
+        if (!BackupPlanner.MayAttempt(run))
         {
             await FinishAsync(new ResticResult { Error = Interrupted(run) }, ct);
             return;
@@ -85,8 +83,9 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private async Task<ResticResult> ExecuteAsync(BackupRun run, CancellationToken ct)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var step = new BackupStep(context, context.Store.Current, run, report => _progress = report)
-            .RunAsync(life.Token);
+        var attempt = new BackupStep(context, context.Store.Current, run, report => _progress = report);
+        _listings = attempt.Listings;
+        var step = attempt.RunAsync(life.Token);
         try
         {
             while (await Task.WhenAny(step, Task.Delay(ProgressInterval, context.Time, CancellationToken.None)) != step)
@@ -105,12 +104,13 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     }
 
     private BackupRun? Find(StateSnapshot state) =>
-        state.All(StoredKinds.BackupRuns).GetValueOrDefault(id) is { Error.Length: 0 } run && run.Phase == phase
+        state.All(StoredKinds.BackupRuns).GetValueOrDefault(id) is { } run && run.Phase == phase
+        && BackupPlanner.HasStep(run)
             ? run
             : null;
 
-    private Task FinishAsync(ResticResult result, CancellationToken ct) =>
-        WriteAsync((state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).After(result), ct);
+    private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(
+        (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).After(result, _listings), ct);
 
     private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) =>
         WriteAsync((_, run) => change(run) is var next && next == run ? [] : [Change.Update(next)], ct);

@@ -6,9 +6,6 @@ namespace Orchestrator.Leader.Backups;
 /// <summary>The manager's end of a restic stream.</summary>
 internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 {
-    /// <summary>For opening a repository and listing its snapshots.</summary>
-    public static readonly TimeSpan ListStallLimit = TimeSpan.FromSeconds(45);
-
     /// <summary>Longer than the agent's lease, so that restic has stopped before the manager gives up.</summary>
     private static readonly TimeSpan SilenceLimit = ResticStreamRequest.Lease * 1.5;
 

@@ -10,7 +10,7 @@ internal sealed class BackupCatalog(StateSnapshot state)
     public static readonly TimeSpan Grace = TimeSpan.FromHours(1);
 
     /// <summary>By <see cref="BackupRun.Subject"/>, oldest first.</summary>
-    public ILookup<string, BackupRun> Runs { get; } = state.All(StoredKinds.BackupRuns).Values
+    public ILookup<string, BackupRun> Runs => field ??= state.All(StoredKinds.BackupRuns).Values
         .OrderBy(run => run.Meta.CreatedAt).ToLookup(run => run.Subject, StringComparer.Ordinal);
 
     public IEnumerable<BackupPolicy> Policies => state.All(StoredKinds.BackupPolicies).Values;

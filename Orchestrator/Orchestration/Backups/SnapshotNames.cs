@@ -1,4 +1,3 @@
-using Orchestrator.Leader.Backups;
 using Orchestrator.Model;
 
 namespace Orchestrator.Orchestration.Backups;
@@ -14,6 +13,14 @@ internal static class SnapshotNames
 
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
+    private const string LineagePrefix = "lineage=";
+    private const string ReplacesPrefix = "replaces=";
+    private const string PartnerPrefix = "with=";
+
+    /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
+    private const string SetPrefix = "set=";
+
+    private const int LineageLength = 16;
 
     /// <summary>Only the host of a volume contains a slash, so no volume can reach the cluster's snapshots.</summary>
     public static string HostOf(string space, string volume) =>
@@ -25,13 +32,49 @@ internal static class SnapshotNames
     public static ImmutableArray<string> OwnerTags(ClusterId cluster) =>
         [ResticSnapshot.Tag, ClusterPrefix + cluster.Value];
 
+    public static bool IsOwn(ResticSnapshot snapshot, ClusterId cluster) =>
+        snapshot.Tags.Contains(ClusterPrefix + cluster.Value);
+
     /// <returns>the id of the cluster that took the snapshot; null if it is <paramref name="own"/></returns>
     public static string? OtherClusterOf(ResticSnapshot snapshot, ClusterId own) =>
-        snapshot.Tags.Where(tag => tag.StartsWith(ClusterPrefix, StringComparison.Ordinal))
-            .Select(tag => BackupWorker.Clean(tag[ClusterPrefix.Length..])).FirstOrDefault(id => id != own.Value);
+        ValuesOf(snapshot, ClusterPrefix).FirstOrDefault(id => id != own.Value);
 
-    public static ImmutableArray<string> TagsOf(BackupRun run, ClusterId cluster) =>
-        [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
+    /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
+    /// <param name="copy">null for the cluster state</param>
+    public static ImmutableArray<string> TagsOf(BackupRun run, ClusterId cluster, Volume? copy, BackupRun[] members)
+    {
+        List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
+        if (copy is not null)
+            tags.Add(LineagePrefix + copy.Lineage);
+        if (copy is not null && copy.Lineage != run.Lineage)
+            tags.Add(ReplacesPrefix + run.Lineage);
+        if (run.Group.Length > 0)
+            tags.Add($"{SetPrefix}{run.Group}/{members.Length}");
+        return [.. tags, .. members.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
+    }
+
+    /// <summary>The run has saved the snapshot, or restores it. A run may know only a prefix of the id.</summary>
+    public static bool IsOf(ResticSnapshot snapshot, BackupRun run) =>
+        run.Snapshot.Length > 0 && snapshot.Id.StartsWith(run.Snapshot, StringComparison.Ordinal);
+
+    public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();
+
+    /// <summary>A snapshot from before version 0.4 has a lineage of its own.</summary>
+    public static string LineageOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).FirstOrDefault()
+        ?? snapshot.Id[..Math.Min(LineageLength, snapshot.Id.Length)];
+
+    /// <returns>the accepted lineage when the snapshot was taken; null if that was the snapshot's own</returns>
+    public static string? ReplacedLineageOf(ResticSnapshot snapshot) =>
+        ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
+
+    /// <returns>equal for the snapshots of one stop; null for a volume that was saved alone</returns>
+    public static string? SetOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SetPrefix).FirstOrDefault();
+
+    /// <summary>Plain names of the other volumes of its set.</summary>
+    public static IEnumerable<string> PartnersOf(ResticSnapshot snapshot) => ValuesOf(snapshot, PartnerPrefix);
+
+    public static bool HasUnlistedPartners(ResticSnapshot snapshot) =>
+        SetOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 
     public static string KindOf(BackupRun run) => run.IsCluster ? Cluster : run.Settings.Consistency switch
     {
@@ -42,4 +85,9 @@ internal static class SnapshotNames
 
     public static string KindOf(ResticSnapshot snapshot) =>
         Array.Find([Stop, Live, Dump, Cluster], kind => snapshot.Tags.Contains(KindPrefix + kind)) ?? "";
+
+    /// <summary>Everyone with the repository's password can write tags, so odd values are ignored.</summary>
+    private static IEnumerable<string> ValuesOf(ResticSnapshot snapshot, string prefix) => snapshot.Tags
+        .Where(tag => tag.StartsWith(prefix, StringComparison.Ordinal)).Select(tag => tag[prefix.Length..])
+        .Where(value => value.Length > 0 && value.All(c => char.IsAsciiLetterOrDigit(c) || "_.-/".Contains(c)));
 }

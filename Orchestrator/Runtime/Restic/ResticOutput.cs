@@ -54,9 +54,16 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 internal static class ResticOutput
 {
     public const string NoConfig = "unable to open config file";
+    public const string NoSuchFile = "no such file or directory";
+    public const string NotDirectory = "not a directory";
+
+    /// <summary>Enough for the names of the volumes that are saved in one stop.</summary>
+    private const int MaxTags = 128;
+
+    private const int MaxTagLength = 300;
 
     private static readonly string[] PermanentErrors =
-        ["bucket does not exist", "Access Denied", "Access Key Id", "signature", "x509: ", "not a directory"];
+        ["bucket does not exist", "Access Denied", "Access Key Id", "signature", "x509: ", NotDirectory];
 
     /// <summary>Newer versions retry for 15 minutes to open a repository, whatever the storage responds.</summary>
     /// <returns>the error as version 0.14 reports it; null unless the line announces a pointless retry</returns>
@@ -90,13 +97,28 @@ internal static class ResticOutput
             return line.Trim();
         if (message.Error.ValueKind != JsonValueKind.Object)
             return message.Message ?? line;
-        // Version 0.14 writes Go's error value, in which "Err" is the errno.
-        return message.Error.TryGetProperty("message", out var text) ? text.ToString()
-            : message.Error.TryGetProperty("Err", out var errno) && errno.ValueKind == JsonValueKind.Number
-                && errno.TryGetInt32(out var number)
-                ? $"{message.Item}: {(number == 2 ? "no such file or directory" : $"error number {number}")}"
-                : $"{message.Item}: cannot be read";
+        return CauseOf(message) ?? $"{message.Item}: cannot be read";
     }
+
+    /// <returns>the text of an error about a file; null if restic gave none</returns>
+    public static string? CauseOf(ResticLine line)
+    {
+        if (line.Error.ValueKind != JsonValueKind.Object)
+            return null;
+        if (line.Error.TryGetProperty("message", out var text))
+            return text.ToString();
+        // Version 0.14 writes Go's error value, in which "Err" is the errno.
+        if (!line.Error.TryGetProperty("Err", out var errno) || errno.ValueKind != JsonValueKind.Number
+            || !errno.TryGetInt32(out var number))
+            return null;
+        return $"{line.Item}: " + number switch { 2 => NoSuchFile, 20 => NotDirectory, _ => $"error number {number}" };
+    }
+
+    /// <param name="line">such as <c>restic 0.18.1-dev (compiled manually)</c></param>
+    public static Version? VersionOf(string line) =>
+        line.Split(' ', '-', '+') is ["restic", var number, ..] && Version.TryParse(number, out var version)
+            ? version
+            : null;
 
     public static bool IsSnapshotId(string? id) =>
         id is { Length: >= 8 and <= 64 } && id.All(char.IsAsciiHexDigitLower);
@@ -105,7 +127,7 @@ internal static class ResticOutput
     {
         Id = line.Id!,
         Time = line.Time,
-        Tags = [.. (line.Tags ?? []).Where(tag => tag is { Length: <= 64 }).Take(8)],
+        Tags = [.. (line.Tags ?? []).Where(tag => tag is { Length: <= MaxTagLength }).Take(MaxTags)],
         Bytes = line.Summary?.TotalBytesProcessed ?? 0,
     };
 }
@@ -120,6 +142,8 @@ internal sealed class ResticLine
     public JsonElement Error { get; set; }
 
     public string? Item { get; set; }
+
+    public string? During { get; set; }
 
     public long FilesDone { get; set; }
 

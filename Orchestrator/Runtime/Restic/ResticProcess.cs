@@ -15,6 +15,9 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
 
     public ConfinedMount? Mount { get; init; }
 
+    /// <summary>Null if every error about a file is a read error.</summary>
+    public VanishedFiles? Vanished { get; init; }
+
     /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
     public Func<Stream, CancellationToken, Task>? Write { get; init; }
 
@@ -29,6 +32,9 @@ internal sealed class ResticProcess(
 {
     private const int SigInterrupt = 2;
     private const int MaxErrorLines = 8;
+
+    /// <summary>If restic exhausts the memory, the kernel must kill restic, not a task.</summary>
+    private const string WithoutOomProtection = """{ echo 500 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@" """;
 
     /// <summary>A process that only retries requests and refreshes its lock reads less than this.</summary>
     private const int MinProgressBytes = 256 * 1024;
@@ -63,7 +69,7 @@ internal sealed class ResticProcess(
         await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
         using var process = await StartAsync(call, roots);
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var errors = ReadErrorsAsync(process);
+        var errors = ReadErrorsAsync(process, call.Vanished);
         var (reading, writing) = (call.Read(process.StandardOutput.BaseStream, life.Token), WriteAsync());
         var isStalled = false;
         try
@@ -126,7 +132,8 @@ internal sealed class ResticProcess(
         // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
         var start = new ProcessStartInfo(program.SetPriv,
         [
-            "--pdeathsig", "KILL", "--", .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
+            "--pdeathsig", "KILL", "--", "/bin/sh", "-c", WithoutOomProtection, "sh",
+            .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
             .. roots is null ? Array.Empty<string>()
                 : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
             .. call.Arguments,
@@ -206,15 +213,16 @@ internal sealed class ResticProcess(
         await exited;
     }
 
-    private async Task<ResticExit> ReadErrorsAsync(Process process)
+    private async Task<ResticExit> ReadErrorsAsync(Process process, VanishedFiles? vanished)
     {
         var (lines, hasReadErrors) = (new Queue<string>(), false);
         await ResticRecordStream.ReadLinesAsync(process.StandardError.BaseStream, raw =>
         {
+            if (ResticOutput.Parse(raw) is { Item: not null } error && vanished?.Explains(error) == true)
+                return;
+            hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal);
             foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))
             {
-                hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal)
-                    && !line.Contains("no such file or directory", StringComparison.Ordinal);
                 var permanent = ResticOutput.PermanentError(line);
                 if (permanent is not null)
                     process.Kill(); // it has no lock yet

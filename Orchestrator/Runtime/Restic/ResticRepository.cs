@@ -7,14 +7,38 @@ namespace Orchestrator.Runtime.Restic;
 /// <summary>The operations on the snapshots of one volume. All of them throw <see cref="ResticException"/>.</summary>
 internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest request, TimeProvider time)
 {
-    /// <summary>The newest ones are listed. They fit into one frame.</summary>
+    /// <summary>The newest ones are listed.</summary>
     private const int MaxSnapshots = 5000;
+
+    /// <summary>Of all listed snapshots, so that they fit into one frame.</summary>
+    private const int MaxTagBytes = ResticStreamRequest.MaxFrameBytes * 3 / 4;
 
     private const string NoConfinement =
         "files cannot be read safely while tasks run, which needs Linux 5.10, nsenter and the right to mount";
 
+    private static readonly Version MinVersion = new(0, 14);
+    private static readonly Version SparseVersion = new(0, 15);
+
     /// <summary>A host name of its own hides a precopy from <c>restic restore latest --host</c>.</summary>
     private string PrecopyHost => $"{request.Host}@precopy";
+
+    /// <summary>Only backups are refused: a restore is worth trying with any version.</summary>
+    public async Task<ResticResult> CheckVersionAsync(CancellationToken ct)
+    {
+        var version = await VersionAsync(ct);
+        return version >= MinVersion ? new ResticResult() : throw new ResticException(
+            (version is null ? "restic does not report its version" : $"restic {version} is too old")
+            + $": install version {MinVersion} or newer from https://restic.net");
+    }
+
+    public async Task<ResticResult> PrepareAsync(CancellationToken ct)
+    {
+        await CheckVersionAsync(ct);
+        var (result, location) = (await ListAsync(creates: true, ct), request.Access.Location);
+        var isRemote = location.StartsWith('/')
+            && await Task.Run(() => new DriveInfo(location).DriveType == DriveType.Network, ct).WaitAsync(ct);
+        return result with { IsOnNetworkStorage = isRemote };
+    }
 
     public async Task<ResticResult> ListAsync(bool creates, CancellationToken ct)
     {
@@ -44,11 +68,13 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         if (request.RereadSince is { } since)
             await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
         var parent = request.Snapshot.Length > 0 ? $"--parent={request.Snapshot}" : "--force";
+        var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
         // By its name, because "." would lose the owner and mode of the directory.
         var (exit, result) = await SaveAsync(
             isPrecopy ? PrecopyHost : request.Host,
             [parent, "--", Path.GetFileName(directory)],
-            call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount }, ct);
+            call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, Vanished = vanished },
+            ct);
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
         if (request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors)
@@ -75,7 +101,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return result;
     }
 
-    /// <summary>Removes the precopies, and the snapshots with the request's tags that the retention drops.</summary>
+    /// <summary>Removes the precopies, and the snapshots that the request names or its retention drops.</summary>
     public async Task<ResticResult> PruneAsync(CancellationToken ct)
     {
         var keep = request.Retention;
@@ -87,9 +113,9 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
         exit.Require();
-        if (!precopies.IsEmpty)
-            await RunAsync(
-                ["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. precopies.Select(one => one.Id)], ct);
+        string[] ids = [.. precopies.Select(one => one.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
+        if (ids.Length > 0)
+            await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
             await RunAsync(
@@ -103,7 +129,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     {
         if (Directory.EnumerateFileSystemEntries(directory).Any())
             return new ResticResult();
-        var (listing, version) = (new SnapshotListing(), "");
+        var listing = new SnapshotListing();
         (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], Messages(line =>
         {
             listing.Add(line);
@@ -111,11 +137,6 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         })), ct)).Require();
         var root = listing.RequireRoot();
         restic.Meter.BytesTotal = listing.Bytes;
-        await restic.RunAsync(new(["version"], async (output, token) =>
-        {
-            using var reader = new StreamReader(output);
-            version = await reader.ReadToEndAsync(token);
-        }), ct);
         var staging = $"{directory}.restoring";
         try
         {
@@ -123,7 +144,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             Directory.CreateDirectory(
                 staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             using var mount = ConfinedMount.Create(staging);
-            string[] sparse = version.StartsWith("restic 0.14.", StringComparison.Ordinal) ? [] : ["--sparse"];
+            string[] sparse = await VersionAsync(ct) >= SparseVersion ? ["--sparse"] : [];
             var call = new ResticCall(
                 ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
             (await restic.RunAsync(call with { Written = Measure, Mount = mount }, ct)).Require();
@@ -164,6 +185,17 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         ResticRecordStream.ReadLinesAsync(
             output, line => take(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
 
+    private static int TagBytesOf(ResticSnapshot snapshot) =>
+        snapshot.Tags.Sum(tag => System.Text.Encoding.UTF8.GetByteCount(tag) + 3);
+
+    private async Task<Version?> VersionAsync(CancellationToken ct)
+    {
+        Version? version = null;
+        await restic.RunAsync(
+            new(["version"], Messages(line => version ??= ResticOutput.VersionOf(line.Message ?? ""))), ct);
+        return version;
+    }
+
     private async Task RunAsync(string[] arguments, CancellationToken ct) =>
         (await restic.RunAsync(new(arguments, DiscardAsync), ct)).Require();
 
@@ -202,15 +234,20 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         {
             try
             {
+                var tagBytes = 0;
                 await using var records = new ResticRecordStream(output);
                 await foreach (var line in JsonSerializer.DeserializeAsyncEnumerable(
                     records, ResticJson.Default.ResticLine, token))
                 {
                     records.EndRecord();
-                    if (ResticOutput.IsSnapshotId(line?.Id) && line!.Id!.StartsWith(idPrefix, StringComparison.Ordinal))
-                        snapshots.Enqueue(ResticOutput.ToSnapshot(line), line.Time);
-                    if (snapshots.Count > MaxSnapshots)
-                        snapshots.Dequeue();
+                    if (!ResticOutput.IsSnapshotId(line?.Id)
+                        || !line!.Id!.StartsWith(idPrefix, StringComparison.Ordinal))
+                        continue;
+                    var snapshot = ResticOutput.ToSnapshot(line);
+                    snapshots.Enqueue(snapshot, line.Time);
+                    tagBytes += TagBytesOf(snapshot);
+                    while (snapshots.Count > MaxSnapshots || tagBytes > MaxTagBytes)
+                        tagBytes -= TagBytesOf(snapshots.Dequeue());
                 }
             }
             catch (JsonException)

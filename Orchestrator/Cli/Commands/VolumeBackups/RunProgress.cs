@@ -79,6 +79,8 @@ internal static class RunProgress
             : "";
         run.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
             + $"{Amounts.OfBytes(ended.BytesDone)}{(ended.Node is { } node ? $" on node {node}" : "")}{downtime}");
+        if (ended.Together is { Count: > 0 } others)
+            run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
         run.Out.WriteLine(BackupReport.Short(ended.Snapshot));
         return true;
     }

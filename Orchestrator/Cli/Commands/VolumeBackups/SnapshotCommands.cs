@@ -11,7 +11,7 @@ namespace Orchestrator.Cli.Commands.VolumeBackups;
 internal static class SnapshotCommands
 {
     private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(5);
-    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster"];
+    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Note"];
 
     public static CliCommand BuildList() => new(
         "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
@@ -34,7 +34,7 @@ internal static class SnapshotCommands
     };
 
     public static CliCommand BuildRestore() => new(
-        "volume restore", "Restore a snapshot into a new copy of a volume, and switch to it. The old copy is kept.",
+        "volume restore", "Restore a volume, and those saved with it, into new copies. The old copies are kept.",
         RestoreAsync)
     {
         Examples =
@@ -50,9 +50,9 @@ internal static class SnapshotCommands
         Flags =
         [
             .. RepositoryFlags.Create(),
-            Flag.Text("--snapshot", "Snapshot to restore (default: this cluster's newest)", "id"),
-            Flag.Text("--node", "Node for the restored copy (default: the volume's node)", "node"),
-            Flag.Text("--from", "Restore a snapshot of this other volume", "volume"),
+            Flag.Text("--snapshot", "Snapshot to restore (default: the newest good one)", "id"),
+            Flag.Text("--node", "Node for the restored copy (default: the volume's node, if it is ready)", "node"),
+            Flag.Text("--from", "Restore a snapshot of this volume, without the volumes saved with it", "volume"),
             Flag.Text("--command", "Command in the running task that reads a dump from standard input", "command"),
             Flag.Switch("--detach", "Start the restore without waiting for it", "-d"),
         ],
@@ -73,6 +73,7 @@ internal static class SnapshotCommands
             new("Kind", "KIND", one => one.Kind),
             new("Size", "SIZE", one => one.Bytes > 0 ? Amounts.OfBytes(one.Bytes) : ""),
             new("Cluster", "CLUSTER", one => one.OtherCluster ?? "this"),
+            new("Note", "NOTE", NoteOf),
         ];
         if (run.IsOn("--quiet"))
             foreach (var snapshot in snapshots)
@@ -81,6 +82,13 @@ internal static class SnapshotCommands
             new ListView<VolumeSnapshotDto>(columns, Shown).Write(run.Out, snapshots, run.Text("--format"));
         return ExitCode.Ok;
     }
+
+    private static string NoteOf(VolumeSnapshotDto snapshot) => snapshot switch
+    {
+        { Replaced: true } => "volume was replaced",
+        { Together: { } others } => $"with {string.Join(", ", others)}",
+        _ => "",
+    };
 
     private static async Task<int> RestoreAsync(Invocation run, CancellationToken ct)
     {

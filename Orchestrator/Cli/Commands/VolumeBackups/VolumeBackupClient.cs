@@ -17,8 +17,10 @@ internal static class VolumeBackupClient
     public static Task RemoveBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.DeleteAsync(PathOf(volume), ct);
 
-    public static Task<BackupResponseDto> StartBackupAsync(this ApiClient api, string volume, CancellationToken ct) =>
-        api.PostAsync(PathOf(volume, "/runs"), body: null, VolumeBackupJson.Wire.BackupResponseDto, ct);
+    public static Task<BackupResponseDto> StartBackupAsync(
+        this ApiClient api, string volume, bool acceptsData, CancellationToken ct) => api.PostAsync(
+        PathOf(volume, "/runs") + (acceptsData ? "?accept=true" : ""), body: null,
+        VolumeBackupJson.Wire.BackupResponseDto, ct);
 
     public static Task<IReadOnlyList<BackupRunDto>> ListBackupRunsAsync(
         this ApiClient api, string volume, CancellationToken ct) =>

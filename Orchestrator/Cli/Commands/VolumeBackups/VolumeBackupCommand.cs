@@ -10,6 +10,7 @@ namespace Orchestrator.Cli.Commands.VolumeBackups;
 internal static class VolumeBackupCommand
 {
     private static readonly string[] Actions = ["--rm", "--show", "--cancel"];
+    private static readonly string[] StartFlags = ["--detach", "--accept"];
 
     public static CliCommand Build() => new(
         "volume backup", "Back up a volume with restic now, or set its backup policy with flags.", RunAsync)
@@ -30,6 +31,7 @@ internal static class VolumeBackupCommand
             Flag.Switch("--rm", "Remove the policy. The snapshots are kept"),
             Flag.Switch("--show", "Show the policy and the recent backups and restores"),
             Flag.Switch("--cancel", "Cancel the backup or restore in progress"),
+            Flag.Switch("--accept", "Back up a volume that was reset or replaced, and accept its data as current"),
             Flag.Switch("--detach", "Start the backup without waiting for it", "-d"),
         ],
     };
@@ -56,15 +58,16 @@ internal static class VolumeBackupCommand
         var volume = RepositoryFlags.VolumeOrCluster(run);
         string[] chosen =
         [
-            .. Actions.Append("--detach").Where(run.IsOn),
+            .. Actions.Where(run.IsOn), .. StartFlags.Where(run.IsOn).Take(1),
             .. PolicyFlags().Select(flag => flag.Name).Where(run.IsGiven).Take(1),
         ];
         switch (chosen)
         {
             case [var first, var second, ..]:
                 throw CliException.Usage($"{first} and {second} cannot be combined");
-            case [] or ["--detach"]:
-                return await RunProgress.FollowAsync(run, volume, await run.Api.StartBackupAsync(volume, ct), ct);
+            case [] or ["--detach" or "--accept"]:
+                var started = await run.Api.StartBackupAsync(volume, run.IsOn("--accept"), ct);
+                return await RunProgress.FollowAsync(run, volume, started, ct);
             case ["--show"]:
                 BackupReport.Write(
                     run, await FindAsync(run, volume, ct), await run.Api.ListBackupRunsAsync(volume, ct), volume);

@@ -1,0 +1,60 @@
+using Orchestrator.Model;
+using Orchestrator.Orchestration.Moves;
+using Orchestrator.Scheduling;
+using Orchestrator.Store;
+
+namespace Orchestrator.Orchestration.Backups;
+
+/// <summary>The nodes that can take the restored copy of a volume. Pure.</summary>
+internal sealed class RestoreTargets(StateSnapshot state, string space, string volume)
+{
+    /// <summary>Each trial runs the scheduler's filters on a changed state.</summary>
+    private const int MaxTrials = 50;
+
+    private readonly VolumeSiblings _siblings = new(state, space);
+
+    /// <summary>Current specs decide: a task on a dead node may still have an outdated one.</summary>
+    private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
+
+    /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
+    public Node? Default()
+    {
+        var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == space).ToArray();
+        var copies = BackupCatalog.ActiveCopies(state, space, volume);
+        string[] names = [volume, .. _siblings.Of(volume)];
+        var restoring = runs.Where(run => run is { IsRestore: true, IsOver: false } && names.Contains(run.Volume))
+            .Select(run => run.NodeId).OfType<NodeId>();
+        if (restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
+            .FirstOrDefault(node => node is { IsReady: true }) is { } own)
+            return own;
+        var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).ToList();
+        var ofSiblings = names.SelectMany(name => BackupCatalog.ActiveCopies(state, space, name))
+            .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
+        if (usable.Find(node => ofSiblings.Contains(node.Id)) is { } shared)
+            return shared;
+        var withRestic = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
+        var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => !withRestic.Contains(node.Id))
+            .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxTrials).ToList();
+        if (copies is not [var lost])
+            return ranked.FirstOrDefault();
+        var trial = new MoveGroup(state, copies, lost.Meta.UpdatedAt);
+        return ranked.Find(node => trial.RefusalBy(node) is null) ?? ranked.FirstOrDefault();
+    }
+
+    /// <returns>null if the node can take the copy</returns>
+    public string? ProblemOf(Node node)
+    {
+        var host = node.Description.Hostname;
+        if (RunTransitions.ProblemOf(node, host) is { } problem)
+            return problem;
+        if (!node.IsReady)
+            return $"node {host} is not ready";
+        if (node.Spec.Availability == Availability.Drain)
+            return $"node {host} is drained: choose another one with --node";
+        if (!node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+            return $"the runtime of node {host} has no volumes";
+        return Array.Find(Services, service => !PlacementFit.Allows(node, service.Spec)) is { } user
+            ? $"the constraints of service {user.Spec.Name} exclude node {host}: change them, or choose another node"
+            : null;
+    }
+}
