@@ -112,6 +112,8 @@ public static class Formats
         _ => Volumes,
     };
 
+    internal static int OfPlacement(PlacementRecord row) => row.Home is null ? Volumes : DataSafety;
+
     internal static int OfFile(TaskFile file) =>
         file.Driver is not null ? Plugins : TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
 

@@ -80,7 +80,8 @@ internal static class StoredKinds
 
     public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
 
-    public static readonly StoredKind<PlacementRecord> Placements = new(Table.Placements, "placement", Formats.Volumes);
+    public static readonly StoredKind<PlacementRecord> Placements =
+        new(Table.Placements, "placement", Formats.Volumes) { FieldFormat = Formats.OfPlacement };
 
     public static readonly StoredKind<StandaloneContainer> Standalones =
         new(Table.Standalones, "standalone container", Formats.Standalones);
