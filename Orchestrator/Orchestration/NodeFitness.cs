@@ -16,9 +16,9 @@ internal static class NodeFitness
     /// <summary>
     /// Nothing is heard of it, and another one in its slot would run beside it: its node is still to stop it by itself.
     /// </summary>
-    public static bool MayRunOn(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } }
-        && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
+    public static bool MayRunOn(StateSnapshot state, ServiceTask task) => PodIdentity.AwaitsNode(state, task)
+        || (task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } }
+            && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task)));
 
     /// <summary>
     /// The task must run elsewhere at once: its node is lost, or has been emptied for long enough. One that has no

@@ -273,8 +273,8 @@ internal sealed class UpdateProgress
         IsOutdated(leaving) ? StopPurpose.Update : StopPurpose.Eviction;
 
     /// <summary>The two of a slot never run together.</summary>
-    public bool StopsFirst(ServiceTask leaving) => ServiceOptions.Exclusive.Of(_service.Spec)
-        || ServiceOptions.Exclusive.Of(_plan.State.SpecOf(leaving))
+    public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsOnePerSlot(_service.Spec)
+        || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
         || IsSingleWriter(leaving)
         || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
             == (Policy.Order ?? (IsOutdated(leaving) ? UpdateOrder.StopFirst : UpdateOrder.StartFirst)));
@@ -287,7 +287,7 @@ internal sealed class UpdateProgress
 
     private bool CanRunBesideCanary(ServiceTask task) =>
         KeepsOldTasks && task.Revision != _service.TemplateRevision && !IsSingleWriter(task)
-        && !ServiceOptions.Exclusive.Of(_plan.State.SpecOf(task));
+        && !Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(task));
 
     /// <summary>
     /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
@@ -304,7 +304,7 @@ internal sealed class UpdateProgress
     public bool IsProven(ServiceTask task) => KeepsOldTasks && task.Revision == _status!.From;
 
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
-        && CanarySplit.IsRequested(_service.Spec) && !ServiceOptions.Exclusive.Of(_service.Spec)
+        && CanarySplit.IsRequested(_service.Spec) && !Exclusiveness.IsOnePerSlot(_service.Spec)
         && SlotCount <= _status!.Canary;
 
     /// <summary>
@@ -469,6 +469,9 @@ internal sealed class UpdateProgress
     {
         if (task.Status.Serves || task.Status.State == TaskState.Orphaned)
             return false;
+        // A pod that restarts in place never ends.
+        if (task is { Status.Restarts: > 0, Suspension: null } && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor))
+            return true;
         if (task.Status.State.IsTerminal())
             return !(task.Meta.UpdatedAt - task.RunningSince >= Monitor)
                 && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));

@@ -176,7 +176,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         };
         // An exclusive task or a writer may have a predecessor to wait for: RollingUpdate.Promote decides.
         var isFree = restart is null && WaitsFor is null && !IsOrdered
-            && !(State.Revision(service, revision) is { Spec: var spec } && (ServiceOptions.Exclusive.Of(spec)
+            && !(State.Revision(service, revision) is { Spec: var spec } && (Exclusiveness.IsOnePerSlot(spec)
                 || WritableMounts.NeedSingleWriter(spec.Template, null)));
         Put(task with { Desired = isFree ? task.Goal : TaskState.Ready });
     }

@@ -64,7 +64,10 @@ internal static class VolumeHolds
         var gate = new AvailabilityGate(state);
         if (gate.Admit([.. copies.SelectMany(copy => UsersOf(state, copy))], purpose) is { } reason)
             return new([], reason);
-        return new([.. gate.Conditions(), .. Place(state, draft, copies, hold with { StopsTasks = true }, now)], null);
+        var stopping = hold with { StopsTasks = true };
+        foreach (var copy in copies)
+            draft.Put(copy with { Hold = stopping });
+        return new([.. gate.Conditions(), .. Suspensions.StopUsers(state, copies, stopping, now)], null);
     }
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
@@ -73,9 +76,10 @@ internal static class VolumeHolds
         || (task is { Status.State: < TaskState.Running, Restart: { } restart }
             && state.Task(restart.Replaces) is { } old && HasStopped(state, old));
 
-    /// <summary>The copy's node is ready, and has reported the end of every task that used the copy.</summary>
-    public static bool AreUsersStopped(StateSnapshot state, Volume copy) => copy.Hold is { StopsTasks: true }
-        && state.Node(copy.NodeId) is { IsReady: true } && !UsersOf(state, copy).Any();
+    /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
+    public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
+        copy.Hold is { StopsTasks: true, IsBroken: false }
+        && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
 
     /// <summary>The task was evicted by a hold.</summary>
     public static bool HasStopped(StateSnapshot state, ServiceTask task) => task.Eviction is { } eviction

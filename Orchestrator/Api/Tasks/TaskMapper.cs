@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Allocation;
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Networks;
@@ -48,10 +49,13 @@ internal sealed class TaskMapper(StateSnapshot state)
         var labels = StringMap.Empty;
         if (IsNumberedJob(task))
             labels = labels.Add(LabelNames.Slot, task.Slot.ToString(CultureInfo.InvariantCulture));
-        return task.Restart is not { } restart ? labels : labels
-            .Add(LabelNames.RestartReplaces, restart.Replaces.Value)
-            .Add(LabelNames.RestartNotBefore, restart.NotBefore.UtcDateTime.ToString("O", CultureInfo.InvariantCulture))
-            .Add(LabelNames.RestartFailures, restart.Failures.ToString(CultureInfo.InvariantCulture));
+        var failures = (task.Restart?.Failures ?? 0) + task.Status.Restarts;
+        if (task.Restart is not null || failures > 0)
+            labels = labels.Add(LabelNames.RestartFailures, failures.ToString(CultureInfo.InvariantCulture));
+        if (task.Restart is not { } restart)
+            return labels;
+        var start = restart.NotBefore.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+        return labels.Add(LabelNames.RestartReplaces, restart.Replaces.Value).Add(LabelNames.RestartNotBefore, start);
     }
 
     /// <summary>Docker counts these from 0, and its clients wait for that number for ever.</summary>
@@ -75,13 +79,17 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>Why it waits, has failed, or is about to be stopped; empty when there is nothing to say.</summary>
     public string Problem(ServiceTask task)
     {
+        if (PodIdentity.ReasonToWait(state, task) is { } lost)
+            return lost;
         if (task.Status.Error.Length > 0)
             return task.Status.Error;
         if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
             && state.Service(task.ServiceId) is { } service
             && (StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)) is { } waits)
             return waits;
-        return task.Eviction?.Reason ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
+        var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason;
+        return task.Eviction?.Reason ?? suspended
+            ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
     }
 
     private string? NodeDown(ServiceTask task) =>

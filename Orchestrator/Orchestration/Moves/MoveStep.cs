@@ -60,6 +60,8 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             return transfer.IsFatal ? Fail(error) : Interrupt(error);
         if (Array.Find(Nodes, node => node.IsDown) is { } down)
             return Interrupt($"node {down.Description.Hostname} is down");
+        if (Sources.Any(copy => copy.Hold!.IsBroken))
+            return Interrupt(Suspensions.ResumedError);
         if (transfer is null)
             return move.Phase != VolumeMovePhase.Preparing ? Interrupt("the leader changed")
                 : move.Message.Length > 0 && SinceUpdate < RetryDelay ? MoveDecision.Nothing
@@ -147,7 +149,12 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     {
         if (Sources.All(copy => VolumeHolds.AreUsersStopped(state, copy)))
             return new([Update(In(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
-        var late = Users().FirstOrDefault(task =>
+        return AwaitUsers(Users().Where(task => !Suspensions.IsStopped(task)));
+    }
+
+    private MoveDecision AwaitUsers(IEnumerable<ServiceTask> users)
+    {
+        var late = users.FirstOrDefault(task =>
             InPhase > StopLimit + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
         return late is null ? MoveDecision.Nothing : Fail($"task {state.NameOf(late)} did not stop in time");
     }
@@ -159,6 +166,11 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             return MoveDecision.Nothing;
         if (Obstacle() is { } obstacle)
             return Fail(obstacle);
+        // The node could resume a suspended task on the old copy. The time limit for its end starts here.
+        if (Suspensions.EndUsers(state, Sources, now) is { IsEmpty: false } evictions)
+            return new([Update(In(VolumeMovePhase.Finishing)), .. evictions]);
+        if (Users().Any())
+            return AwaitUsers(Users());
         foreach (var (source, target) in Sources.Zip(Targets))
             VolumeSwitch.Complete(_draft, target, [source]);
         return new([Update(In(VolumeMovePhase.Starting)), .. _draft.Changes]);
