@@ -114,6 +114,13 @@ public static class Formats
 
     internal static int OfPlacement(PlacementRecord row) => row.Home is null ? Volumes : DataSafety;
 
+    internal static int OfBackupRun(BackupRun run) => run switch
+    {
+        { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => DataSafety,
+        { ForbiddenVolumes.IsEmpty: false } or { IsOnNetworkStorage: true } => DataSafety,
+        _ => Pods,
+    };
+
     internal static int OfFile(TaskFile file) =>
         file.Driver is not null ? Plugins : TemplatedFiles.HasPodFields(file) ? Pods : Secrets;
 

@@ -138,8 +138,11 @@ internal static class StoredKinds
     public static readonly StoredKind<BackupPolicy> BackupPolicies =
         new(Table.BackupPolicies, "backup-policy", Formats.Pods) { Events = BackupEvents.Policies };
 
-    public static readonly StoredKind<BackupRun> BackupRuns =
-        new(Table.BackupRuns, "backup", Formats.Pods) { Events = BackupEvents.Runs };
+    public static readonly StoredKind<BackupRun> BackupRuns = new(Table.BackupRuns, "backup", Formats.Pods)
+    {
+        Events = BackupEvents.Runs,
+        FieldFormat = Formats.OfBackupRun,
+    };
 
     public static readonly StoredKind<AutoscaleRecord> Autoscalers =
         new(Table.Autoscalers, "autoscaler", Formats.Usage) { Events = AutoscaleEvents.Rule };
