@@ -170,6 +170,7 @@ public sealed record TaskRecord
             && Status.Message == known.Message
             && Status.Suspension == known.Suspension
             && Status.Restarts == known.Restarts
+            && Status.ImageVolumes.SequenceEqual(known.ImageVolumes)
             && Status.Detected == known.Detected
             && Status.Container == known.Container
             && Status.Containers.SequenceEqual(known.Containers));

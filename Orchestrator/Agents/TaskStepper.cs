@@ -212,6 +212,7 @@ public static class TaskStepper
             },
             Suspension = known.Suspension,
             Restarts = known.Restarts,
+            ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
             // Others send no new connections to one that runs with an error.
             Error = task.Unready.Length > 0 ? $"not ready: {task.Unready}" : "",

@@ -69,7 +69,8 @@ internal sealed partial class Worker : IDisposable
         foreach (var wanted in set.Put)
         {
             var task = _runners.Assign(wanted);
-            if (set.Complete && !task.IsKnownAs(wanted.Known))
+            // The managers drop the image volumes from a status until all of them are upgraded.
+            if ((set.Complete || !task.Status.ImageVolumes.IsEmpty) && !task.IsKnownAs(wanted.Known))
                 _outbox.Put(task.TaskId, task.Status);
         }
         foreach (var task in set.Complete ? NotIn(set) : set.Removed)

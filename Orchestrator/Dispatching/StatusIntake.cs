@@ -245,6 +245,9 @@ internal static class StatusDecision
         Notice = level < Formats.Images ? "" : Limited(status.Notice),
         Suspension = level < Formats.DataSafety ? null : status.Suspension,
         Restarts = level < Formats.DataSafety ? 0 : status.Restarts,
+        ImageVolumes = level < Formats.DataSafety || status.ImageVolumes.IsEmpty
+            ? []
+            : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Limited)],
         Message = Limited(status.Message),
         Error = Limited(status.Error),
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],

@@ -130,6 +130,9 @@ public sealed record TaskStatus
     /// <summary>Exits of the main container that led to an <see cref="Assignment.InPlaceRestart"/>.</summary>
     [Key(10)] public int Restarts { get; init; }
 
+    /// <summary>The paths of <c>VOLUME</c> instructions that no mount covers, while the task runs.</summary>
+    [Key(11)] public ImmutableArray<string> ImageVolumes { get; init; } = [];
+
     /// <summary>
     /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
     /// </summary>

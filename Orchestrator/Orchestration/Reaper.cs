@@ -1,5 +1,6 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Scheduling;
 
 namespace Orchestrator.Orchestration;
 
@@ -43,7 +44,7 @@ internal static class Reaper
     /// </summary>
     private static bool IsNeededForReturn(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
         wanted.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
-        && (VolumeHolds.HasStopped(plan.State, old)
+        && (wanted.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
             || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));
 
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;

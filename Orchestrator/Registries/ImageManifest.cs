@@ -16,6 +16,9 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
         "application/vnd.oci.image.manifest.v1+json",
     ];
 
+    /// <summary>Of a list: the digest of its first Linux image, or empty.</summary>
+    public string FirstImage { get; private init; } = "";
+
     /// <param name="contentType">as the registry calls it; it wins over what the manifest says of itself</param>
     /// <exception cref="JsonException">it is none</exception>
     public static ImageManifest Read(ReadOnlyMemory<byte> json, string? contentType)
@@ -24,7 +27,11 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
         var root = Object(document.RootElement);
         var type = Types.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
-            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsMeant).Distinct()], "");
+            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsMeant).Distinct()], "")
+            {
+                FirstImage = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
+                    .Select(entry => Text(entry, "digest")).FirstOrDefault(digest => ImageName.IsDigest(digest), ""),
+            };
         var config = root.TryGetProperty("config", out var blob) ? Text(Object(blob), "digest") : "";
         return ImageName.IsDigest(config)
             ? new ImageManifest(type, [], config)
@@ -36,6 +43,16 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     {
         using var document = JsonDocument.Parse(json);
         return new[] { Platform(Object(document.RootElement)) }.Where(IsMeant).ToImmutableArray();
+    }
+
+    /// <summary>The paths of the <c>VOLUME</c> instructions in the blob that <see cref="Config"/> names.</summary>
+    public static ImmutableArray<string> ReadVolumes(ReadOnlyMemory<byte> json)
+    {
+        using var document = JsonDocument.Parse(json);
+        return Object(document.RootElement).TryGetProperty("config", out var config)
+            && Object(config).TryGetProperty("Volumes", out var volumes) && volumes.ValueKind == JsonValueKind.Object
+                ? [.. volumes.EnumerateObject().Select(volume => volume.Name)]
+                : [];
     }
 
     private static ImagePlatform PlatformOf(JsonElement entry) =>

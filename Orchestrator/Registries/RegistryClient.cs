@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Text.Json;
@@ -12,12 +13,17 @@ namespace Orchestrator.Registries;
 public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
 {
+    private const int MaxResolved = 256;
+
     /// <summary>For all questions together: somebody waits at a command line.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(5);
 
     private readonly Lazy<HttpMessageInvoker> _http = new(() => new HttpMessageInvoker(network()));
+
+    /// <summary>The manifests that <see cref="FindAsync"/> has read, by <see cref="KeyOf"/>.</summary>
+    private readonly ConcurrentDictionary<string, ImageManifest> _resolved = new(StringComparer.Ordinal);
 
     public RegistryClient(InsecureRegistries insecure, TimeProvider time)
         : this(() => OpenNetwork(insecure), insecure, time)
@@ -42,7 +48,33 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
                 var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
                 platforms = ImageManifest.ReadConfig(config.Body);
             }
+            if (_resolved.Count >= MaxResolved)
+                _resolved.Clear();
+            _resolved[KeyOf(image, digest)] = manifest with { Platforms = [] };
             return new RegistryImage(manifest.MediaType, digest, answer.Body.Length) { Platforms = platforms };
+        }, ct);
+
+    /// <summary>
+    /// The paths of the image's <c>VOLUME</c> instructions. Empty unless <see cref="FindAsync"/> has resolved the
+    /// digest, so that a client that avoids registries causes no request.
+    /// </summary>
+    /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
+    public Task<ImmutableArray<string>> FindVolumesAsync(
+        ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
+        GuardAsync(image.Registry, async limited =>
+        {
+            if (!_resolved.TryGetValue(KeyOf(image, image.Digest), out var manifest))
+                return [];
+            var talk = new RegistryTalk(_http.Value, insecure, image.Registry, credentials);
+            if (manifest.FirstImage is { Length: > 0 } digest)
+            {
+                var answer = await talk.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, limited);
+                manifest = ImageManifest.Read(answer.Body, answer.Type);
+            }
+            if (manifest.Config.Length == 0)
+                return [];
+            var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
+            return ImageManifest.ReadVolumes(config.Body);
         }, ct);
 
     /// <summary>Whether the registry takes the credentials.</summary>
@@ -81,6 +113,8 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
             throw new RegistryException(0, $"the registry {registry} sent an invalid response: {e.Message}", e);
         }
     }
+
+    private static string KeyOf(ImageName image, string digest) => $"{image.Registry}/{image.Path}@{digest}";
 
     private static Exception Innermost(Exception e) => e.InnerException is { } inner ? Innermost(inner) : e;
 

@@ -29,7 +29,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary>Starts it; does nothing when it runs already.</summary>
     Task StartAsync(string containerId, CancellationToken ct);
 
-    /// <summary>Starts a sidecar again after it has exited. It keeps its id, its mounts and its log.</summary>
+    /// <summary>Starts it again after it has exited. It keeps its id, its mounts and its log.</summary>
     Task RestartAsync(string containerId, CancellationToken ct);
 
     /// <summary>
@@ -244,6 +244,9 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>What its users should know of its preparation; empty for nothing, and when it is only looked at.
     /// </summary>
     public string Notice { get; init; } = "";
+
+    /// <summary>The targets of its anonymous volumes.</summary>
+    public ImmutableArray<string> AnonymousVolumes { get; init; } = [];
 
     /// <summary>Its log is one raw stream without frames.</summary>
     public bool Tty { get; init; }

@@ -37,6 +37,7 @@ internal static class ObservationReader
                     .Where(port => PortNames.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
                     .Select(port => Number(port[0])).Where(number => number > 0).Order(),
             ],
+            AnonymousVolumes = AnonymousVolumes(details.Mounts),
             Tty = details.Config?.Tty ?? false,
         };
     }
@@ -51,9 +52,15 @@ internal static class ObservationReader
             Member = ContainerLabels.MemberOf(summary.Labels, task),
             Health = HealthOfStatus(summary.Status ?? ""),
             Ports = Ports(summary.Ports ?? []),
+            AnonymousVolumes = AnonymousVolumes(summary.Mounts),
             Tty = ContainerLabels.Find(summary.Labels, LabelNames.Tty) is not null,
         };
     }
+
+    /// <summary>An engine names them with 64 hexadecimal digits.</summary>
+    private static ImmutableArray<string> AnonymousVolumes(IList<Engine.MountPoint>? mounts) =>
+        (mounts ?? []).Where(mount => mount is { Type: "volume", Name.Length: 64, Destination: not null }
+            && mount.Name.All(char.IsAsciiHexDigitLower)).Select(mount => mount.Destination!).ToImmutableArray();
 
     private static ContainerState Phase(string? status, bool wasStarted) => status switch
     {
