@@ -185,7 +185,7 @@ public sealed class NetworkEndpointTests
         await RunAsync(web, id, "10.0.1.9", FakeNode.Id);
         await UpdateAsync("web", spec => spec["TaskTemplate"]!.AsObject().Remove("Networks"));
         removed = await host.SendAsync("DELETE", "/networks/my_net");
-        Assert.That(removed.Message, Is.EqualTo("network my_net is in use by task web.1 on node manager1"));
+        Assert.That(removed.Message, Is.EqualTo($"network my_net is in use by service web ({web.Id})"), "its update is unfinished");
     }
 
     [Test]

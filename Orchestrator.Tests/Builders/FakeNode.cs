@@ -17,6 +17,10 @@ internal sealed class FakeNode : ILocalNode
 
     public string? EngineSocket { get; set; }
 
+    public Func<EngineUseRequest, EngineUse?> Leader { get; set; } = _ => null;
+
+    public Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct) => Task.FromResult(Leader(request));
+
     public RoutedNetwork? FindNetwork(NetworkId id) => null;
 
     public LocalEngine Engine { get; set; } = new()

@@ -22,6 +22,10 @@ public interface ILocalNode
     /// <summary>A network of the cluster as this node knows it, also on a worker; null if it does not.</summary>
     RoutedNetwork? FindNetwork(NetworkId id);
 
+    /// <summary>For a node without the cluster's state; null if only the managers could tell, and none responds.
+    /// </summary>
+    Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct);
+
     /// <summary>Makes this host the first manager of a new cluster.</summary>
     /// <remarks>With <see cref="InitCommand.ForceNewCluster"/> the cluster that it is a manager of already goes on with
     /// this manager alone.</remarks>

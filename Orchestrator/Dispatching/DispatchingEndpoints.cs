@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Allocation;
 using Orchestrator.Model;
 using Orchestrator.Security;
 using Orchestrator.Security.Access;
@@ -39,6 +40,8 @@ public static class DispatchingEndpoints
         Post(ClusterPaths.Withdraw, WithdrawAsync).Requires(Verb.Delete, "membership");
         Post(ClusterPaths.Attach, AttachAsync).Requires(Verb.Create, "attachment");
         Post(ClusterPaths.Detach, DetachAsync).Requires(Verb.Delete, "attachment");
+        Post(ClusterPaths.EngineUse, (context, _, ct) => EngineUseAsync(context, store, ct))
+            .Requires(Verb.Read, "engine-use");
         Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
         Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
         Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
@@ -113,6 +116,15 @@ public static class DispatchingEndpoints
     {
         var request = await ReadAsync<DetachRequest>(context, MaxBodyBytes, ct);
         await dispatcher.Guests.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
+    }
+
+    private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)
+    {
+        var request = await ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
+        var state = store.Current;
+        var node = state.Node(ClusterCall.PeerOf(context).NodeId)
+            ?? throw new RefusedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
+        await WriteAsync(context, EngineUses.Of(state, node, request), ct);
     }
 
     private static async Task SessionAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)

@@ -39,6 +39,9 @@ public static class ClusterPaths
     /// <summary>POST: <see cref="DetachRequest"/> → nothing.</summary>
     public const string Detach = "/swarmnet/v1/detach";
 
+    /// <summary>POST: <see cref="EngineUseRequest"/> → <see cref="Model.EngineUse"/>.</summary>
+    public const string EngineUse = "/swarmnet/v1/engine-use";
+
     /// <summary>POST, frames both ways: <see cref="AgentMessage"/> in, <see cref="ManagerMessage"/> out.</summary>
     public const string Session = "/swarmnet/v1/session";
 

@@ -111,7 +111,10 @@ public sealed record VolumeInventory
     public static bool CanList(string? name) => name is { Length: > 0 }
         && EngineNames.Plain(name).Length <= MaxNameLength
         && EngineNames.NamespaceOf(name).Length <= Namespaces.MaxLength
-        && !(name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower));
+        && !IsAnonymous(name);
+
+    public static bool IsAnonymous(string name) =>
+        name.Length == AnonymousNameLength && name.All(char.IsAsciiHexDigitLower);
 }
 
 [MessagePackObject]

@@ -298,6 +298,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) =>
         _membership is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
 
+    public async Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct) =>
+        _membership is { } current
+            ? await new EngineUseClient(current.Agent, current.Identity, _context.Time).ReadAsync(request, ct)
+            : null;
+
     public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
 
     public async Task<HostFacts> ExamineAsync(CancellationToken ct) =>

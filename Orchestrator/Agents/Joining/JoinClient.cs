@@ -93,6 +93,17 @@ public sealed class JoinClient(TimeProvider clock)
             ClusterPaths.Detach, manager, identity, RecordSerializer.Serialize(request),
             static answer => answer, ct);
 
+    /// <exception cref="JoinException">for any failure</exception>
+    public Task<EngineUse> ReadEngineUseAsync(
+        string manager, LiveIdentity identity, EngineUseRequest request, CancellationToken ct) =>
+        TimedAsync(manager, async (address, limited) =>
+        {
+            using var client = Client(address, ClusterConnector.ForNode(identity, clock));
+            client.MaxResponseContentBufferSize = EngineUseRequest.MaxBytes;
+            return RecordSerializer.Deserialize<EngineUse>(
+                await PostAsync(client, ClusterPaths.EngineUse, RecordSerializer.Serialize(request), limited));
+        }, ct);
+
     private Task<byte[]> SayAsync(string path, string manager, LiveIdentity identity, CancellationToken ct) =>
         SayAsync(path, manager, identity, [], static answer => answer, ct);
 

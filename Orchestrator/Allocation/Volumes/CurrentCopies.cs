@@ -33,7 +33,8 @@ internal static class CurrentCopies
         {
             Refusal = current is [var first, ..]
                 ? $"the current copy of volume {name} is on node {first.Hostname}"
-                : $"volume {name} was reset, and has no current copy until a task of a service mounts it",
+                : $"volume {name} has no current copy: start its service, or return to a stale copy with "
+                    + $"swarmnet volume reset --node {rows[0].Hostname} {EngineNames.Arguments(name)}",
         };
     }
 
@@ -46,12 +47,18 @@ internal static class CurrentCopies
         if (reference.IsSuperseded(found))
             return $"volume {copy.Name} has a newer copy: {reference.SupersededAdvice(copy.Hostname)}";
         // The engine would create it again, empty.
-        return found is null && copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
-            && new InUse(state).Volumes.ServicesOf(copy).Any()
+        return IsDeleted(state, copy)
             ? $"volume {copy.Name} is missing: {VolumeAdvice.Lost(EngineNames.Arguments(copy.Name))}"
             : "";
     }
 
+    /// <summary>Without the copies that were deleted through Docker and that no service needs.</summary>
     private static IEnumerable<Volume> RowsOf(StateSnapshot state, string name) =>
-        state.Volumes.StartingWith($"{name}/").Select(row => row.Value);
+        state.Volumes.StartingWith($"{name}/").Select(row => row.Value)
+            .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
+
+    /// <summary>A new copy is labelled only once an inventory has listed it.</summary>
+    private static bool IsDeleted(StateSnapshot state, Volume copy) =>
+        copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
+        && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;
 }

@@ -39,6 +39,8 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
     {
         if (VolumeHolds.TextOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
+        if (copy is { IsStale: true, IsIncomplete: false })
+            return RefusalForSpare(copy.Name, isUnknown: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
         return user is null ? null : $"volume {copy.PlainName} is in use by {user}: remove the service first; or, to "
@@ -54,15 +56,22 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
             return RefusalFor(row);
         var found = node.Description.Volumes?.Find(engineName);
         var name = row?.Name ?? found?.CopyOf ?? engineName;
-        if (ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is not { } service)
-            return null;
-        var copies = state.Volumes.StartingWith($"{name}/").Select(one => one.Value).ToArray();
-        var text = $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}";
-        if (copies.Length == 0)
-            return $"{text}: remove the service first";
-        var isUnknownCopy = row is null && found is { Id.Length: > 0 } or { Identity: not null };
-        return isUnknownCopy || copies.Any(copy => copy.IsActive && IsUnavailable(copy))
-            ? $"{text}, and this copy may have its newest data: see swarmnet doctor"
+        if (state.Volumes.StartingWith($"{name}/").Any())
+            return RefusalForSpare(name, row is null && found is { Id.Length: > 0 } or { Identity: not null });
+        return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
+            ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}: remove the service first"
+            : null;
+    }
+
+    /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
+    /// <param name="isUnknown">a cluster created the copy, but this state has no row for it</param>
+    private string? RefusalForSpare(string name, bool isUnknown)
+    {
+        var mayBeNewest = isUnknown
+            || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));
+        return mayBeNewest && ByName[name].FirstOrDefault() is { } service
+            ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}, and this copy may have its "
+                + "newest available data: see swarmnet doctor"
             : null;
     }
 

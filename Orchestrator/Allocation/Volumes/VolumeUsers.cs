@@ -13,7 +13,7 @@ internal sealed class VolumeUsers(StateSnapshot state)
         from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
         where VolumeMounts.NeedsVolumes(task)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
-        select (Name: name, Task: task)).ToLookup(use => (use.Name, use.Task.NodeId), use => use.Task);
+        select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
 
     /// <summary>Tasks that use the copy, or wait for it.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive

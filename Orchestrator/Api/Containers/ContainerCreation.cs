@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
@@ -125,7 +126,8 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
 
     private async Task CreateVolumesAsync(NodeEngine engine, CancellationToken ct)
     {
-        foreach (var volume in UnplacedVolumes(_manager.Store.Current))
+        var state = _manager.Store.Current;
+        foreach (var volume in UnplacedVolumes(state).Where(one => CurrentCopies.Of(state, one.Name).Length == 0))
             await engine.CallAsync(HttpMethod.Post, "/volumes/create", new JsonObject
             {
                 ["Name"] = volume.Name,
@@ -133,7 +135,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
                 ["DriverOpts"] = volume.Options.ToJson(),
                 ["Labels"] = volume.Labels.ToJson(),
             }, ct);
-        await _manager.UntilAcceptedAsync(state => UnplacedVolumes(state).Select(volume => Change.Delete(volume)), ct);
+        await _manager.UntilAcceptedAsync(latest => UnplacedVolumes(latest).Select(Change.Delete), ct);
     }
 
     private IEnumerable<UnplacedVolume> UnplacedVolumes(StateSnapshot state) =>

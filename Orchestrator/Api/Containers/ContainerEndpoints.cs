@@ -39,7 +39,9 @@ internal sealed class ContainerEndpoints(ApiContext context)
         Map(Post, "/attach", Verb.Update, "container-process", HijackAsync);
         Map(Get, "/attach/ws", Verb.Update, "container-process", HijackAsync);
         Map(Post, "/resize", Verb.Update, "container-process", ForwardAsync);
-        foreach (var action in new[] { "/start", "/stop", "/restart", "/kill", "/pause", "/unpause" })
+        foreach (var action in new[] { "/start", "/restart" })
+            Map(Post, action, Verb.Update, "container", StartAsync);
+        foreach (var action in new[] { "/stop", "/kill", "/pause", "/unpause" })
             Map(Post, action, Verb.Update, "container", ForwardAsync);
         Map(Post, "/update", Verb.Update, "container", UpdateAsync);
         Map(Post, "/rename", Verb.Update, "container", RenameAsync);
@@ -88,6 +90,14 @@ internal sealed class ContainerEndpoints(ApiContext context)
             HttpMethod.Post, target, await JsonTree.ReadAsync(http), http.RequestAborted, http.Version());
         container.View.Clients.Remember(created.Text("Id"), container.Engine);
         await JsonTree.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
+    }
+
+    private async Task StartAsync(HttpContext http, LocatedContainer container, string target)
+    {
+        var guard = new EngineGuard(context, container.Engine);
+        if (guard.IsInCluster && await FindInspectedAsync(http, container.Engine, container.Id) is { } found)
+            await ContainerVolumes.RequireCurrentAsync(guard, found, http.RequestAborted);
+        await ForwardAsync(http, container, target);
     }
 
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)

@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Model;
@@ -51,17 +52,18 @@ internal sealed class ContainerPlanner(
         var placement = ContainerPlacement.Choose(
             predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
             spec, node => ObjectionTo(node, requirements), predecessor?.NodeId, id, usage);
+        var chosen = placement.Node?.Id ?? throw NoNode(placement.Refusals);
         return new StandaloneContainer
         {
             Id = id,
             Meta = ObjectMeta.New(now),
-            NodeId = placement.Node?.Id ?? throw NoNode(placement.Refusals),
+            NodeId = chosen,
             Name = request.Name,
             Image = request.Image,
             Labels = spec.Template.Container.Labels,
             Reservations = spec.Template.Resources!.Reservations!,
             Ports = spec.Endpoint!.Ports,
-            Volumes = [.. request.Volumes],
+            Volumes = [.. request.Volumes.Select(name => CurrentCopies.On(state, chosen, name).EngineName)],
             IsActive = true,
         };
     }
@@ -150,8 +152,18 @@ internal sealed class ContainerPlanner(
         nodes.UnionWith(state.Nodes.Values
             .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
             .Select(node => node.Id));
-        if (predecessor?.Volumes.Contains(name) == true)
+        var current = CurrentCopies.Of(state, name);
+        if (current.Length > 0)
+        {
+            nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Refusal.Length > 0);
+            nodes.UnionWith(current.Select(copy => copy.NodeId));
+        }
+        if (predecessor is not null && nodes.Contains(predecessor.NodeId)
+            && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             nodes = [predecessor.NodeId];
+        else if (current is [{ IsBound: true } bound]
+            && (state.Node(bound.NodeId) is { } home ? IsEligible(home, others) : nodes.Count == 1))
+            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}");
         Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
         if (holders.Length == 0)
             return state.Nodes.Values.FirstOrDefault(node => node.Description.RunsImages && IsEligible(node, others)

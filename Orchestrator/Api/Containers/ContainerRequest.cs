@@ -68,13 +68,16 @@ internal sealed class ContainerRequest
     /// <summary>Without the networks that every engine has.</summary>
     public IEnumerable<string> Networks => NetworkNames(Body).Where(name => PredefinedNetworks.NameOf(name) is null);
 
-    public IEnumerable<string> Volumes => Sources("volume").Distinct();
+    public IEnumerable<string> Volumes => VolumesOf(Body);
 
-    public bool MountsHostPaths => Sources("bind").Any();
+    public bool MountsHostPaths => Sources(Host, "bind").Any();
 
     private JsonNode? Host => Body.Field("HostConfig");
 
     private KeyValuePair<string, JsonNode?>[] Endpoints => EndpointsOf(Body).Members();
+
+    public static IEnumerable<string> VolumesOf(JsonNode body) =>
+        Sources(body.Field("HostConfig"), "volume").Distinct();
 
     public static JsonNode? EndpointsOf(JsonNode body) => body.Field("NetworkingConfig").Field("EndpointsConfig");
 
@@ -169,10 +172,10 @@ internal sealed class ContainerRequest
             && !address.Equals(IPAddress.IPv6Any) ? address.ToString() : "",
     };
 
-    private IEnumerable<string> Sources(string type) => Host.Texts("Binds")
+    private static IEnumerable<string> Sources(JsonNode? host, string type) => host.Texts("Binds")
         .Where(bind => bind.Contains(':') && bind.StartsWith('/') == (type == "bind"))
         .Select(bind => bind.Split(':')[0])
-        .Concat(Host.Field("Mounts").Items().Where(mount => mount.Text("Type") == type)
+        .Concat(host.Field("Mounts").Items().Where(mount => mount.Text("Type") == type)
             .Select(mount => mount.Text("Source")))
         .Where(source => source.Length > 0);
 }

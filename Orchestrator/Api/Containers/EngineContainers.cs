@@ -17,6 +17,7 @@ internal static class EngineContainers
         var version = await engine.VersionAsync(ct);
         if (http.Version() > version)
             RequireSupport(body, engine, version);
+        await ContainerVolumes.MountCurrentAsync(new EngineGuard(context, engine), body, ct);
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var network in ContainerRequest.NetworkNames(body))
             names[network] = await NetworkIds.ToEngineAsync(

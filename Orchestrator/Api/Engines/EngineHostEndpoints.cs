@@ -10,9 +10,6 @@ namespace Orchestrator.Api.Engines;
 /// <summary>Docker's routes that concern one engine as a whole: plugins, disk usage and pruning.</summary>
 internal sealed class EngineHostEndpoints(ApiContext context)
 {
-    /// <summary>From this API version on, pruning keeps named volumes unless the filter <c>all</c> is set.</summary>
-    private const int AnonymousPrune = 42;
-
     public void Map(IEndpointRouteBuilder routes)
     {
         // Without an engine, lists are empty and objects are missing: `docker inspect` tries every kind in turn.
@@ -26,7 +23,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
             .Requires(Verb.Update, "engine-host");
         routes.MapGet("/system/df", DiskUsageAsync).Requires(Verb.Read, "engine-host");
         foreach (var kind in new[] { "containers", "images", "volumes", "build" })
-            routes.MapPost($"/{kind}/prune", PruneAsync).Requires(Verb.Prune, "engine-host");
+            routes.MapPost($"/{kind}/prune", http => PruneAsync(http, kind)).Requires(Verb.Prune, "engine-host");
     }
 
     private Task ForwardAsync(HttpContext http) => context.Engines.For(http).Local.ForwardAsync(http);
@@ -44,17 +41,25 @@ internal sealed class EngineHostEndpoints(ApiContext context)
         await JsonTree.RespondAsync(http, usage);
     }
 
-    /// <summary>Never on all nodes at once: the volume of a stopped database counts as unused.</summary>
-    private async Task PruneAsync(HttpContext http)
+    /// <summary>Never on all nodes at once: the volume of a removed database counts as unused.</summary>
+    private async Task PruneAsync(HttpContext http, string kind)
     {
         var (view, filters) = (context.Engines.For(http), ListFilters.Unchecked(http));
         var engine = !view.IsCluster ? view.Local
             : view.Only(filters[EngineFilters.Node]).Engines is [var only] ? only
             : throw ApiException.Bad("pruning applies to one node at a time: add --filter node=NAME");
-        if (http.Request.Path == "/volumes/prune" && http.Version() >= AnonymousPrune
-            && await engine.VersionAsync(http.RequestAborted) < AnonymousPrune)
+        if (kind == "volumes" && http.Version() >= EnginePrune.AnonymousPrune
+            && await engine.VersionAsync(http.RequestAborted) < EnginePrune.AnonymousPrune)
             throw ApiException.Bad($"the Docker engine of {engine.Name} is older than version 23, and would also "
                 + "delete all unused named volumes: set DOCKER_API_VERSION=1.41 to confirm that");
-        await engine.ForwardAsync(http, EngineFilters.TargetOf(http, filters));
+        var report = kind switch
+        {
+            "volumes" => await new EnginePrune(http, context, engine).VolumesAsync(),
+            "images" => await new EnginePrune(http, context, engine).ImagesAsync(),
+            _ => null,
+        };
+        await (report is null
+            ? engine.ForwardAsync(http, EngineFilters.TargetOf(http, filters))
+            : JsonTree.RespondAsync(http, report));
     }
 }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Http;
 using Orchestrator.Security.Access;
 
@@ -116,14 +117,21 @@ internal sealed class EngineImageEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        var (view, name) = (context.Engines.For(http), http.RouteText("id"));
+        // Routing leaves an escaped slash as it is, but the engine decodes it.
+        var (view, name) = (context.Engines.For(http), Uri.UnescapeDataString(http.RouteText("id")));
         if (view is { IsCluster: false, Engines: [var local] })
         {
+            var guard = new EngineGuard(context, local);
+            if (guard.IsInCluster && await ImageCopies.InspectAsync(local, name, http.RequestAborted) is { } image)
+                await guard.RequireUnusedImageAsync(name, image, http.RequestAborted);
             await local.ForwardAsync(http);
             return;
         }
+        var copies = (await SearchAsync(http, view, name)).Found;
+        foreach (var (engine, image) in copies)
+            await new EngineGuard(context, engine).RequireUnusedImageAsync(name, image, http.RequestAborted);
         var (removed, errors) = (new List<JsonNode>(), new List<string>());
-        foreach (var (engine, _) in (await SearchAsync(http, view, name)).Found)
+        foreach (var (engine, _) in copies)
             try
             {
                 removed.AddRange((await engine.CallAsync(
@@ -159,10 +167,13 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             await WriteAsync(new() { ["id"] = engine.Name, ["status"] = error is null ? "Pull complete" : error });
         }
         if (errors.Count == view.Engines.Length)
+        {
+            AuditTarget.Fail(http);
             await WriteAsync(new()
             {
                 ["error"] = errors[0], ["errorDetail"] = new JsonObject { ["message"] = errors[0] },
             });
+        }
 
         async Task<(NodeEngine, string?)> PullOnAsync(NodeEngine engine)
         {

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Http;
 using Orchestrator.Model;
@@ -18,18 +19,37 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/volumes", http => RouteAsync(http, ListAsync)).Requires(Verb.Read, "engine");
-        routes.MapGet("/volumes/{**id}", http => RouteAsync(http, InspectAsync)).Requires(Verb.Read, "engine");
+        routes.MapGet("/volumes/{**id}", http => RouteAsync(http, InspectAsync, InspectOnHostAsync))
+            .Requires(Verb.Read, "engine");
         routes.MapPost("/volumes/create", http => RouteAsync(http, CreateAsync)).Requires(Verb.Create, "engine-volume");
-        routes.MapDelete("/volumes/{**id}", http => RouteAsync(http, RemoveAsync))
+        routes.MapDelete("/volumes/{**id}", http => RouteAsync(http, RemoveAsync, RemoveOnHostAsync))
             .Requires(Verb.Delete, "engine-volume");
     }
 
-    private Task RouteAsync(HttpContext http, Func<HttpContext, EngineView, Task> merged) =>
+    private Task RouteAsync(
+        HttpContext http, Func<HttpContext, EngineView, Task> merged,
+        Func<HttpContext, NodeEngine, Task>? onHost = null) =>
         context.Engines.For(http) switch
         {
-            { IsCluster: false, Engines: [var local] } => local.ForwardAsync(http),
+            { IsCluster: false, Engines: [var local] } => onHost?.Invoke(http, local) ?? local.ForwardAsync(http),
             var view => merged(http, view),
         };
+
+    private async Task InspectOnHostAsync(HttpContext http, NodeEngine engine)
+    {
+        var resolved = await new EngineGuard(context, engine).ResolveAsync([http.RouteText("id")], http.RequestAborted);
+        await engine.ForwardAsync(
+            http, resolved is [var volume] ? $"/volumes/{Uri.EscapeDataString(volume.EngineName)}" : null);
+    }
+
+    private async Task RemoveOnHostAsync(HttpContext http, NodeEngine engine)
+    {
+        var (guard, name) = (new EngineGuard(context, engine), http.RouteText("id"));
+        if (guard.IsInCluster
+            && await engine.FindAsync($"/volumes/{Uri.EscapeDataString(name)}", http.RequestAborted) is { } volume)
+            await guard.RequireUnusedVolumeAsync(volume.Text("Name"), http.RequestAborted);
+        await engine.ForwardAsync(http);
+    }
 
     private static async Task ListAsync(HttpContext http, EngineView view)
     {
@@ -60,7 +80,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     private static async Task InspectAsync(HttpContext http, EngineView view)
     {
         var text = http.RouteText("id");
-        var results = await SearchAsync(http, view, text);
+        var results = await SearchAsync(http, view, CurrentCopyOf(view, text) ?? text);
         results.RequireUnique("volume", text);
         await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)] ? WithNode(volume, engine)
             : Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
@@ -90,7 +110,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             Labels = body.Map("Labels"),
         };
         // Creating an existing volume returns it, as on one engine.
-        var existing = (await SearchAsync(http, view, name)).Found;
+        var existing = (await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found;
         if (existing.IsEmpty)
             await view.Manager.UntilAcceptedAsync(
                 state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
@@ -100,7 +120,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             StatusCodes.Status201Created);
     }
 
-    private static async Task RemoveAsync(HttpContext http, EngineView view)
+    private async Task RemoveAsync(HttpContext http, EngineView view)
     {
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, text);
@@ -110,6 +130,10 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                 throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
         if (results.Found is [var (engine, volume)])
         {
+            await new EngineGuard(context, engine).RequireUnusedVolumeAsync(volume.Text("Name"), http.RequestAborted);
+            if (CurrentCopyOf(view, text) is { } current && current != $"{engine.Node!.Id}/{text}")
+                throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
+                    + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
             var name = Uri.EscapeDataString(volume.Text("Name"));
             await engine.ForwardAsync(http, $"/volumes/{name}{http.Request.QueryString.ToUriComponent()}");
             return;
@@ -131,6 +155,12 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             engine => engine.FindAsync($"/volumes/{Uri.EscapeDataString(parts[^1])}", http.RequestAborted),
             http.RequestAborted);
     }
+
+    /// <returns><c>NODE/NAME</c>; null unless the text is the name of a volume with one current copy</returns>
+    private static string? CurrentCopyOf(EngineView view, string text) =>
+        view.IsCluster && !text.Contains('/') && CurrentCopies.Of(view.Manager.Store.Current, text) is [var copy]
+            ? $"{copy.NodeId}/{copy.EngineName}"
+            : null;
 
     private static UnplacedVolume? Unplaced(EngineView view, string name) =>
         view.Manager?.Store.Current.UnplacedVolumes.GetValueOrDefault(name);

@@ -5,7 +5,7 @@ using Orchestrator.Model;
 
 namespace Orchestrator.Api.Networks;
 
-/// <summary>Which unused networks are to go.</summary>
+/// <summary>Selects the unused objects that a prune deletes.</summary>
 internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
 {
     private static readonly SearchValues<char> Number = SearchValues.Create("0123456789.");
@@ -17,10 +17,12 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
         _ => throw ApiException.Bad("Invalid filter 'until': more than one until filter specified"),
     };
 
-    public bool Fits(SwarmNetwork network) =>
-        (_until is not { } until || network.Meta.CreatedAt < until)
-        && filters.Labels("label", network.Spec.Labels)
-        && (filters["label!"].Count == 0 || !filters.Labels("label!", network.Spec.Labels));
+    public bool Fits(SwarmNetwork network) => Fits(network.Meta.CreatedAt, network.Spec.Labels);
+
+    public bool Fits(DateTimeOffset createdAt, IReadOnlyDictionary<string, string> labels) =>
+        (_until is not { } until || createdAt < until)
+        && filters.Labels("label", labels)
+        && (filters["label!"].Count == 0 || !filters.Labels("label!", labels));
 
     /// <summary>An age like <c>24h</c> or <c>1h30m</c>, unix seconds, or RFC 3339.</summary>
     private static DateTimeOffset Moment(string text, DateTimeOffset now)

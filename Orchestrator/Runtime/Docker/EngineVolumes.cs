@@ -58,8 +58,8 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         var arguments = volume.Name + Namespaces.Flag(EngineNames.NamespaceOf(volume.EngineName));
         return $"volume {EngineNames.Plain(volume.EngineName)} was "
             + $"{(found is null ? "deleted" : "deleted and created again")} on this node: "
-            + $"{VolumeAdvice.Lost(arguments)}; or, after restoring its data by hand: "
-            + $"swarmnet volume reset --node {node} {arguments}";
+            + $"restore a backup: swarmnet volume restore {arguments}; or, after restoring its data by hand: "
+            + $"swarmnet volume reset --node {node} {arguments}; or {VolumeAdvice.StartEmpty(arguments)}";
     }
 
     /// <summary>Adds a notice to the task if the engine ignores the options of one of its volumes.</summary>

@@ -52,7 +52,7 @@ internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
     public static AccessRole JoiningNode { get; } = new(Grant(Verb.Create, "node"));
 
     public static AccessRole Worker { get; } = new(
-        Grant(Verb.Read, "ca-certificate", "leader"),
+        Grant(Verb.Read, "ca-certificate", "engine-use", "leader"),
         Grant(Verb.Create, "agent-session", "attachment", "log", "node-certificate", "node-stream"),
         // A demoted manager must learn that it was removed. GroupAdmission admits only managers.
         Grant(Verb.Create, "raft-member"),
