@@ -14,7 +14,7 @@ public sealed class TaskStopTests
         Is.EquivalentTo(
         [
             "ServiceTask", "TaskPlan", // the mechanism
-            "VolumeHolds", "Suspensions", "SuspensionController", // after the gate
+            "Suspensions", "SuspensionController", // after the gate
             "Rebalancer", "NodeController", // gentle evictions, and nodes that no longer fit
             "Preemptions", "NodeOccupants", "SchedulingController", // priorities and guarantees of queues
             "MemoryVictims", // the kernel would kill a task otherwise

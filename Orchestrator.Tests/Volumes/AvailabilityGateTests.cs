@@ -42,11 +42,14 @@ public sealed class AvailabilityGateTests
     }
 
     [Test]
-    public void An_update_repairs_a_replica_that_fails_after_another_was_prepared()
+    public void An_update_repairs_a_replica_that_fails_after_another_got_its_successor(
+        [Values] UpdateOrder order, [Values] bool usesPort)
     {
-        var db = Database(budget: 1);
+        var db = Cluster.Create("db", Named("data-{{.Task.Slot}}"), 3,
+            spec => Demanding(Budgeted(spec, 1), usesPort) with { Update = new() { Order = order } });
         var first = Plane.Running(db)[0];
-        PrepareUpdate(db);
+        Plane.UpdateService(db, spec => spec, template: true);
+        Plane.Apply([.. ServiceReconciler.Decide(new(State, Plane.Now, Plane.Ids), db).Changes]);
         MakeUnready(Plane.Running(db)[2]);
         Plane.Settle();
         Assert.That(State.Task(first.Id)!.Desired, Is.EqualTo(TaskState.Running));
@@ -61,6 +64,38 @@ public sealed class AvailabilityGateTests
         Array.ForEach(Plane.Running(db), MakeUnready);
         Cluster.Update(db);
         Assert.That(Ready(db), Is.EqualTo(3));
+    }
+
+    [Test]
+    public void An_update_waits_for_a_suspended_replica_without_missing_its_deadline()
+    {
+        var db = Database(budget: null);
+        EnableSuspensions();
+        Plane.Apply([.. Stop("data-2").Changes]);
+        Cluster.Update(db);
+        Plane.Advance(TimeSpan.FromMinutes(20));
+        Cluster.Run();
+        var status = UpdateGate.StatusOf(State, State.Service(db)!)!;
+        Assert.That(status.State, Is.EqualTo(UpdateState.Updating));
+        Assert.That(status.Message, Does.StartWith("update waits for "));
+        Assert.That(State.TasksOf(db).Count, Is.EqualTo(3));
+    }
+
+    [Test]
+    public void A_move_keeps_the_target_free_for_a_suspended_task_and_ends_it_before_the_switch()
+    {
+        var db = Cluster.CreateOnA("db", Named("data"), spec => Demanding(spec, usesPort: true));
+        EnableSuspensions();
+        _moves.Start("data", "b");
+        _moves.Run(until: VolumeMovePhase.Stopping);
+        var rival = Rival("b", usesPort: true);
+        var task = Plane.Running(db).Single();
+        var stopped = new SuspensionStatus { Number = task.Suspension!.Number, Phase = SuspensionPhase.Stopped };
+        Plane.Apply(Change.Update(task with { Status = task.Status with { Suspension = stopped } }));
+        _moves.Run(until: VolumeMovePhase.Starting);
+        Assert.That(State.Task(task.Id)!.Status.State, Is.EqualTo(TaskState.Shutdown));
+        _moves.Run();
+        Assert.That((Cluster.NodesOf(db), Ready(rival)), Is.EqualTo(("b", 0)));
     }
 
     [Test]
@@ -241,6 +276,19 @@ public sealed class AvailabilityGateTests
 
     private ServiceId Database(int? budget) =>
         Cluster.Create("db", Named("data-{{.Task.Slot}}"), 3, spec => Budgeted(spec, budget));
+
+    private void EnableSuspensions()
+    {
+        Plane.Propose(new Transaction { Format = Formats.DataSafety });
+        foreach (var name in State.Nodes.Keys)
+            Plane.ChangeNode(name, node => node with
+            {
+                Description = node.Description with
+                {
+                    Abilities = node.Description.Abilities | AgentAbilities.DataSafety,
+                },
+            });
+    }
 
     private int Ready(ServiceId id) => Plane.Running(id).Count(task => task.Status.Serves);
 

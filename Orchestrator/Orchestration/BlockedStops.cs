@@ -36,7 +36,7 @@ internal sealed class BlockedStops(StateSnapshot state)
         {
             if (task.Desired > TaskState.Complete || upToDate.Is(task) || NodeFitness.IsLost(state, task))
                 continue;
-            reason = ReasonOf(task);
+            reason = task.Suspension?.Reason ?? ReasonOf(task);
             if (reason is null)
                 break;
         }

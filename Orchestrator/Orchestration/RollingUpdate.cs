@@ -41,9 +41,11 @@ internal static class RollingUpdate
             ? HeldResources.ToRelease(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
             : [];
         var room = parallelism - underWay;
+        // Handovers that wait for an unready replica lend their share of the parallelism to its repair.
+        long stalled = CountStalled(plan, progress, [.. leaving.Where(task => released.Contains(task.Id))]);
         // An ordered service scales down first, so that it misses only one member at a time.
         if (plan.IsOrdered && Scaling.IsRemoving(plan))
-            room = 0;
+            (room, stalled) = (0, 0);
         var followed = new HashSet<TaskSlot>();
         var forecast = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, leaving, successors));
         // Slots that do not run lose nothing: they go first.
@@ -57,8 +59,9 @@ internal static class RollingUpdate
             if (task.Eviction is { Drains: true } && NodeFitness.IsDrained(plan.State, task)
                 && VolumeFailover.IsPinned(plan.State, task))
             {
-                if (!NodeFitness.StaysWithOwner(plan.State, task) && plan.TryStop(task, StopPurpose.Eviction)
-                    && !successors.ContainsKey(slot) && followed.Add(slot))
+                if (NodeFitness.StaysWithOwner(plan.State, task) || !plan.TryStop(task, StopPurpose.Eviction))
+                    Withdraw(plan, successors.GetValueOrDefault(slot));
+                else if (!successors.ContainsKey(slot) && followed.Add(slot))
                     plan.Create(task.Place, progress.TemplateOfSuccessor(task), Succession(plan, progress, task));
                 continue;
             }
@@ -70,6 +73,14 @@ internal static class RollingUpdate
                     HandOver(plan, progress, task, successor);
                 continue;
             }
+            // A successor could not be placed during the hold, and would miss the update deadline.
+            if (task.Suspension is not null)
+            {
+                room--;
+                continue;
+            }
+            if (room <= 0 && room + stalled > 0 && task.Status is { State: TaskState.Running, Serves: false })
+                (room, stalled) = (1, room + stalled - 1);
             if (room > 0 && progress.StopsFirst(task) && !plan.Admits(task, progress.PurposeOf(task), forecast.Value))
                 continue;
             var losesNothing = task.Status.State != TaskState.Running && progress.IsOutdated(task) && !hasCanaryLimit;
@@ -118,15 +129,30 @@ internal static class RollingUpdate
             GiveUpInTime(plan, old, successor);
     }
 
-    /// <summary>
-    /// A successor that must wait is withdrawn. Otherwise it would miss the update deadline, and use the parallelism
-    /// that the repair of another slot needs.
-    /// </summary>
     private static void StopFor(TaskPlan plan, UpdateProgress progress, ServiceTask old, ServiceTask successor)
     {
-        if (!plan.TryStop(old, progress.PurposeOf(old)) && progress.StopsFirst(old)
-            && successor.Desired == TaskState.Ready)
+        if (!plan.TryStop(old, progress.PurposeOf(old)) && progress.StopsFirst(old))
+            Withdraw(plan, successor);
+    }
+
+    /// <summary>
+    /// A successor that waited for the gate would miss the update deadline, and use the parallelism that the repair of
+    /// another slot needs.
+    /// </summary>
+    private static void Withdraw(TaskPlan plan, ServiceTask? successor)
+    {
+        if (successor is { Desired: TaskState.Ready })
             plan.Desire(successor, TaskState.Remove);
+    }
+
+    /// <summary>Start-first tasks that must stop for their successors to be placed, but may not.</summary>
+    private static int CountStalled(TaskPlan plan, UpdateProgress progress, ServiceTask[] released)
+    {
+        if (released.Length == 0)
+            return 0;
+        var gate = plan.NewGate();
+        return released.Count(
+            old => !progress.StopsFirst(old) && gate.ReasonToWait([old], progress.PurposeOf(old)) is not null);
     }
 
     /// <summary>The gate as it will be when the successors that are being prepared have taken over.</summary>

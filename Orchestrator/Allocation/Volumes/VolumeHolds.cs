@@ -27,25 +27,6 @@ internal static class VolumeHolds
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
 
-    /// <summary>
-    /// Marks the copies in the draft. With <see cref="VolumeHold.StopsTasks"/>, their users are evicted, which does not
-    /// count as a failure; the replacements wait unplaced. Check <see cref="TextOf"/> and <see cref="JobUsing"/> first.
-    /// </summary>
-    /// <returns>the evictions, for the same transaction as the draft's changes</returns>
-    public static ImmutableArray<Change> Place(
-        StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold, DateTimeOffset now)
-    {
-        var evictions = new SortedDictionary<string, Change>(StringComparer.Ordinal);
-        foreach (var copy in copies)
-        {
-            var eviction = new Eviction { Reason = TextOf(draft.Put(copy with { Hold = hold }))!, At = now };
-            foreach (var task in hold.StopsTasks ? UsersOf(state, copy) : [])
-                if (task is { Run: 0, Desired: <= TaskState.Complete })
-                    evictions.TryAdd(task.Key, Change.Update(task.Evicted(eviction)));
-        }
-        return [.. evictions.Values];
-    }
-
     /// <summary>Reserves the copies for an operation, and lets their tasks run. Check <see cref="TextOf"/> first.
     /// </summary>
     public static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
