@@ -20,6 +20,7 @@ public sealed class TaskStopTests
             "MemoryVictims", // the kernel would kill a task otherwise
             "DependencyController", // the gate has counted sidecars with their owner
             "VolumeWrites", // the user has discarded the data
+            "VolumeRecovery", // the task writes to an outdated copy
         ]));
 
     [Test]

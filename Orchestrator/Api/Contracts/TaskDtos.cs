@@ -59,6 +59,9 @@ public sealed record TaskStatusDto
     /// <summary>Not in Docker's API: a remark that is no error, such as the use of a cached image.</summary>
     public string? Notice { get; set; }
 
+    /// <summary>Not in Docker's API: risks to the task's data. <see cref="Notice"/> includes them.</summary>
+    public IReadOnlyList<string>? Warnings { get; set; }
+
     /// <summary>Not in Docker's API: the limit that keeps an update or a drain from stopping the task.</summary>
     public string? StopBlockedBy { get; set; }
 

@@ -67,7 +67,8 @@ internal sealed class TaskMapper(StateSnapshot state)
         State = task.Status.State.Word(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
-        Notice = blocked is null ? Wire.OrNull(task.Status.Notice) : $"not stopped yet, because {blocked}",
+        Notice = Wire.OrNull(Notice(task, blocked)),
+        Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. UnsavedData.WarningsOf(state, task)],
         StopBlockedBy = blocked,
         ContainerStatus = task.Status.Container is { } container
             ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
@@ -90,6 +91,14 @@ internal sealed class TaskMapper(StateSnapshot state)
         var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason;
         return task.Eviction?.Reason ?? suspended
             ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task) ?? CrashLoop(task);
+    }
+
+    private string Notice(ServiceTask task, string? blocked)
+    {
+        var notice = blocked is null ? task.Status.Notice : $"not stopped yet, because {blocked}";
+        if (task.Status.ImageVolumes.IsEmpty)
+            return notice;
+        return string.Join("; ", UnsavedData.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
     }
 
     private string? NodeDown(ServiceTask task) =>
