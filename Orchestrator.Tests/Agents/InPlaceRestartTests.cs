@@ -79,8 +79,9 @@ internal sealed class InPlaceRestartTests
         story.OnStart = container => container with { Health = ContainerHealth.Starting };
         Suspend(story, null);
         Assert.That(story.Status.Error, Is.EqualTo("not ready: waiting for the health check"));
+        Assert.That(story.Status.CurrentState, Is.EqualTo(TaskState.Starting));
         story.RunWith(story.Container! with { Health = ContainerHealth.Healthy });
-        Assert.That(story.Status.Serves, Is.True);
+        Assert.That((story.Status.Serves, story.Status.CurrentState), Is.EqualTo((true, TaskState.Running)));
     }
 
     [TestCase(false, "restarting: task: non-zero exit (3)")]

@@ -106,12 +106,15 @@ internal sealed class RegistryServer : IAsyncDisposable
         return digest;
     }
 
+    /// <summary>JSON members, each after a comma, for the configuration of the images that are pushed next.</summary>
+    public string MoreConfig { get; set; } = "";
+
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     private (string Digest, int Size) Image(string repository, string platform, string files, (string Digest, int Size) layer)
     {
         var config = Put($"{repository}/blobs/", "application/octet-stream", Encoding.UTF8.GetBytes(
-            $$$"""{ {{{Parts(platform)}}},"config":{"Cmd":["/x"]},"rootfs":{"type":"layers","diff_ids":["{{{files}}}"]}}"""));
+            $$$"""{ {{{Parts(platform)}}},"config":{"Cmd":["/x"]{{{MoreConfig}}} },"rootfs":{"type":"layers","diff_ids":["{{{files}}}"]}}"""));
         return Put($"{repository}/manifests/", ImageType, Encoding.UTF8.GetBytes($$"""
             {"schemaVersion":2,"mediaType":"{{ImageType}}",
              "config":{"mediaType":"application/vnd.docker.container.image.v1+json","size":{{config.Size}},"digest":"{{config.Digest}}"},

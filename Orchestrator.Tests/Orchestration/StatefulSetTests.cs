@@ -66,6 +66,19 @@ internal sealed class StatefulSetTests
         Assert.That(sent.Select(one => ServiceOptions.Exclusive.Read(one.ServiceLabels)), Is.EqualTo([false]));
     }
 
+    [TestCase(true, true, true)]
+    [TestCase(true, false, false)]
+    [TestCase(false, true, false)]
+    public void Only_a_pod_with_an_emptyDir_restarts_in_place(bool isPod, bool hasScratch, bool restarts)
+    {
+        var cluster = new VolumeCluster(Formats.DataSafety);
+        var service = cluster.Plane.AddService("app", 1, spec => VolumeCluster.Mounting(
+            isPod ? Labelled(spec, []) : spec, hasScratch ? [PodScript.Scratch("d", "/d")] : []));
+        cluster.Plane.Settle();
+        var policy = InPlaceRestarts.PolicyOf(cluster.State, cluster.Plane.Wanted(service).Single());
+        Assert.That(policy is not null, Is.EqualTo(restarts));
+    }
+
     private static ServiceSpec Labelled(ServiceSpec spec, string[] options) =>
         spec with { Labels = PodScript.Options(options).Add(ManifestLabels.Origin, "StatefulSet/app") };
 

@@ -69,10 +69,7 @@ public sealed record TaskRecord
     /// <summary>Consecutive short runs of the main container, which lengthen the delay of its restart.</summary>
     [Key(19)] public int ShortRuns { get; init; }
 
-    /// <summary>The main container was restarted, and has not been ready since.</summary>
-    [Key(20)] public bool IsWarmingUp { get; init; }
-
-    public bool IsStarting => IsWarmingUp || Status.State < TaskState.Running;
+    public bool IsStarting => Status.CurrentState < TaskState.Running;
 
     public bool IsPod => Pod is not null || !Assignment.Template.PodContainers().IsEmpty;
 
@@ -122,6 +119,10 @@ public sealed record TaskRecord
             ? this with { Assignment = Assignment with { Desired = TaskState.Ready } }
             : this;
 
+    /// <summary>Within a state, the managers ignore a status that is older than the previous one.</summary>
+    public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
+        Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
+
     /// <summary>Carries over the fields that every later status has.</summary>
     public TaskRecord WithStatus(TaskStatus next) => this with
     {
@@ -130,8 +131,8 @@ public sealed record TaskRecord
             Notice = Notice,
             Suspension = next.Suspension ?? Status.Suspension,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
+            IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.Serves,
         },
-        IsWarmingUp = IsWarmingUp && !next.Serves,
     };
 
     /// <summary>The managers' newest word. What they want and what they know only grows.</summary>

@@ -193,13 +193,13 @@ public static class TaskStepper
         var state = running.Health == ContainerHealth.Starting || question is not null || isAwaited
             ? TaskState.Starting
             : TaskState.Running;
-        if (state < task.Status.State && !task.IsWarmingUp)
+        if (state < task.Status.CurrentState)
             return new Step.Wait(null);
         var known = task.Status;
         var status = new TaskStatus
         {
             State = state,
-            Timestamp = state == known.State ? known.Timestamp : now,
+            Timestamp = state == known.CurrentState ? known.Timestamp : task.NextTimestamp(now),
             Message = state == TaskState.Running ? "started"
                 : isAwaited ? "waiting for the readiness probe"
                 : question is null ? "waiting for the health check"
@@ -222,7 +222,6 @@ public static class TaskStepper
             status = status with
             {
                 State = known.State,
-                Timestamp = known.Timestamp,
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));

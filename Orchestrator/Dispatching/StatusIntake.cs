@@ -244,6 +244,7 @@ internal static class StatusDecision
     {
         Notice = level < Formats.Images ? "" : Limited(status.Notice),
         Suspension = level < Formats.DataSafety ? null : status.Suspension,
+        IsRestarting = level >= Formats.DataSafety && status.IsRestarting,
         Restarts = level < Formats.DataSafety ? 0 : status.Restarts,
         ImageVolumes = level < Formats.DataSafety || status.ImageVolumes.IsEmpty
             ? []

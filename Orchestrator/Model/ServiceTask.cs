@@ -133,6 +133,12 @@ public sealed record TaskStatus
     /// <summary>The paths of <c>VOLUME</c> instructions that no mount covers, while the task runs.</summary>
     [Key(11)] public ImmutableArray<string> ImageVolumes { get; init; } = [];
 
+    /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
+    [Key(12)] public bool IsRestarting { get; init; }
+
+    /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
+    public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
+
     /// <summary>
     /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
     /// </summary>

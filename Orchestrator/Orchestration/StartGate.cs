@@ -47,7 +47,7 @@ internal static class StartGate
         {
             StartCondition.Started => wanted.Any(task =>
                 task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
-            StartCondition.Healthy => wanted.Any(task => task.Status.State == TaskState.Running),
+            StartCondition.Healthy => wanted.Any(task => task.Status.CurrentState == TaskState.Running),
             StartCondition.Completed => wanted.Any() && wanted.All(task => task.Status.State == TaskState.Complete)
                 && wanted.All(new UpToDate(state, service).Is),
         };

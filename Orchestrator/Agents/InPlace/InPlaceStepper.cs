@@ -27,9 +27,9 @@ internal static class InPlaceStepper
             return null;
         if (task.Assignment is { Suspension: { } wanted, DefersSuspension: false }
             && wanted.PhaseIn(task.Status) is null)
-            return new Step.Report(task.Status with
+            return new Step.Report(Restarting(task, $"stopped: {wanted.Reason}", now) with
             {
-                Error = $"stopped: {wanted.Reason}", Suspension = new() { Number = wanted.Number, Since = now },
+                Suspension = new() { Number = wanted.Number, Since = now },
             });
         // In the other cases, the ordinary step inspects the containers or reports their removal.
         if (seen is not ContainerFinding.Seen found || (task.IsPod && seen.Members is null))
@@ -53,8 +53,16 @@ internal static class InPlaceStepper
     /// <summary>Probe results of the previous run no longer count.</summary>
     public static TaskRecord Restarted(TaskRecord task) => task with
     {
-        RestartAt = null, IsWarmingUp = true, Started = true, DrainingSince = null,
+        RestartAt = null, Started = true, DrainingSince = null,
         Unhealthy = false, IsReady = false, Unready = "", Lifeless = "",
+    };
+
+    private static TaskStatus Restarting(TaskRecord task, string error, DateTimeOffset now) => task.Status with
+    {
+        IsRestarting = true,
+        Message = "waiting to start again",
+        Error = error,
+        Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
     };
 
     private static bool IsSuspended(TaskRecord task) =>
@@ -113,9 +121,9 @@ internal static class InPlaceStepper
             || (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure))
             return null;
         var shortRuns = (ended.FinishedAt ?? now) - ended.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
-        var status = task.Status with
+        var reason = end.Error.Length > 0 ? end.Error : "the container has exited";
+        var status = Restarting(task, $"restarting: {reason}", now) with
         {
-            Error = $"restarting: {(end.Error.Length > 0 ? end.Error : "the container has exited")}",
             Container = end.Container,
             Restarts = task.Status.Restarts + 1,
         };

@@ -89,7 +89,7 @@ internal static class WatchMapper
             ServiceId = task.ServiceId.Value,
             Name = state.NameOf(task),
             NodeId = (task.NodeId ?? task.OnlyNode)?.Value,
-            State = task.Status.State.Word(),
+            State = task.Status.CurrentState.Word(),
             Desired = task.Desired.Word(),
             Since = task.Status.Timestamp,
             Message = Wire.OrNull(task.Status.Notice) ?? Wire.OrNull(task.Status.Message),

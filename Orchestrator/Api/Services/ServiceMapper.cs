@@ -56,7 +56,8 @@ internal static class ServiceMapper
     /// It runs, and is to go on: what stops or was lost has a task in its place, and counts once with that.
     /// </summary>
     private static bool IsThere(StateSnapshot state, ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running } && !NodeFitness.IsLost(state, task);
+        task is { Desired: <= TaskState.Complete, Status.CurrentState: TaskState.Running }
+        && !NodeFitness.IsLost(state, task);
 
     private static ServiceSpecDto? Previous(StateSnapshot state, Service service) =>
         Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null;

@@ -22,7 +22,7 @@ internal static class TaskTargets
             .OrderBy(task => NodeOf(state, task)?.IsDown != false)
             .ThenBy(task => task.Desired > TaskState.Complete)
             .ThenBy(task => !Runs(task, container))
-            .ThenBy(task => task.Status.State != TaskState.Running)
+            .ThenBy(task => task.Status.CurrentState != TaskState.Running)
             .ThenBy(task => task.Slot)
             .ThenBy(task => task.Key, StringComparer.Ordinal)
             .FirstOrDefault()
