@@ -28,8 +28,11 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
         var host = await ApiHost.StartManagerAsync();
         var commands = new CommandCluster(host, new VolumeCluster(level));
         var abilities = Enum.GetValues<AgentAbilities>().Aggregate((all, one) => all | one);
-        foreach (var name in commands.Cluster.State.Nodes.Keys)
-            commands.Cluster.Plane.ChangeNode(name, node => node with { Description = node.Description with { Abilities = abilities } });
+        foreach (var (index, name) in commands.Cluster.State.Nodes.Keys.Index())
+            commands.Cluster.Plane.ChangeNode(name, node => node with
+            {
+                Number = index + 1, Description = node.Description with { Abilities = abilities, Networking = new() },
+            });
         host.Node.Status = host.Node.Status with { NodeId = new NodeId("a") };
         host.Context.Manager = host.Context.Manager! with
         {
