@@ -5,7 +5,7 @@ using Orchestrator.Store;
 
 namespace Orchestrator.Tests.Volumes;
 
-/// <summary>The project folder is on node b. An unbound task would go to node a.</summary>
+/// <summary>The project folder is on node b, which is the busiest, so an unbound task would avoid it.</summary>
 internal sealed class BoundPathTests
 {
     private const string Database = "db: volumes: ['./pg:/data']";
@@ -16,7 +16,7 @@ internal sealed class BoundPathTests
     private VolumeCluster Cluster => _shop.Cluster;
 
     [SetUp]
-    public async Task StartAsync() => _shop = await CommandCluster.StartAsync();
+    public async Task StartAsync() => _shop = await StartAtAsync(Formats.DataSafety);
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
@@ -165,8 +165,9 @@ internal sealed class BoundPathTests
         {
             State = TaskState.Rejected, Timestamp = Cluster.Plane.Now, Error = "bind source path does not exist: /srv/shop/pg/wal",
         };
-        Assert.That(Cluster.State.Tasks.Values.Select(task => $"{task.NodeId}"), Is.All.EqualTo("a"));
-        foreach (var task in Cluster.State.Tasks.Values)
+        var tasks = Cluster.Plane.Wanted(_shop.IdOf("db")).Concat(Cluster.Plane.Wanted(_shop.IdOf("wal"))).ToList();
+        Assert.That(tasks.Select(task => $"{task.NodeId}"), Is.All.EqualTo("a"));
+        foreach (var task in tasks)
             Cluster.Plane.Apply([.. StatusDecision.Decide(Cluster.State, [new(new("a"), new() { TaskId = task.Id, Status = status })], Cluster.Plane.Now)]);
         Cluster.Run();
         Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo("bb"));
@@ -175,17 +176,17 @@ internal sealed class BoundPathTests
     [Test]
     public async Task A_service_from_before_the_upgrade_keeps_its_placement()
     {
-        await using var old = await CommandCluster.StartAsync(Formats.Plugins);
+        await using var old = await StartAtAsync(Formats.Plugins);
         Assert.That(await old.DeployAsync(Database), Does.Contain("is not bound to a node"));
         var task = old.Cluster.Plane.Running(old.IdOf("db")).Single();
         old.Cluster.Plane.Propose(new Transaction { Format = Formats.DataSafety });
 
         await old.DeployAsync(Database, Archiver);
         Assert.That(old.Cluster.Plane.Running(old.IdOf("db")).Single().Id, Is.EqualTo(task.Id));
-        Assert.That(old.NodesOf("db", "wal"), Is.EqualTo("aa"));
+        Assert.That(old.NodesOf("wal"), Is.EqualTo(old.NodesOf("db")).And.Not.EqualTo("b"));
         Assert.That(VolumeFailover.IsPinned(old.Cluster.State, task), Is.False);
 
-        await old.SucceedAsync("volume reset --node a ./pg");
+        await old.SucceedAsync($"volume reset --node {task.NodeId} ./pg");
         Assert.That(VolumeFailover.IsPinned(old.Cluster.State, task));
     }
 
@@ -198,6 +199,14 @@ internal sealed class BoundPathTests
         Cluster.Set(Availability.Active, "a", "b");
         await _shop.DeployAsync(Database + ", user: other");
         Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
+    }
+
+    private static async Task<CommandCluster> StartAtAsync(int level)
+    {
+        var shop = await CommandCluster.StartAsync(level);
+        shop.Cluster.Plane.AddService("load", 3, spec => VolumeCluster.Only(spec, "b"));
+        shop.Cluster.Run(rounds: 2);
+        return shop;
     }
 
     private static string On(string node) => $", deploy: {{placement: {{constraints: [node.id=={node}]}}}}";

@@ -37,6 +37,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var ofCluster = context.Manager?.Store.Current is { } state
             ? HeartbeatDiagnosis.Of(state.Cluster).Concat(NetworkDiagnosis.Of(state, examined))
                 .Concat(VolumeDiagnosis.Of(state)).Concat(PathDiagnosis.Of(state)).Concat(LabelDiagnosis.Of(state))
+                .Concat(ImageVolumeDiagnosis.Of(state))
                 .Concat(DiskDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(MemoryDiagnosis.Of(state, facts.Node.NodeId))
                 .Concat(CaDiagnosis.Of(state, context.Time.GetUtcNow()))

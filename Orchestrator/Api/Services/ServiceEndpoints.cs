@@ -8,6 +8,7 @@ using Orchestrator.Api.Http;
 using Orchestrator.Api.Images;
 using Orchestrator.Api.Reviews;
 using Orchestrator.Api.Services.Specs;
+using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Registries;
 using Orchestrator.Security.Access;
@@ -59,6 +60,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var before = manager.State;
         var (id, warnings) = await ServiceWrites.CreateAsync(
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
+        warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto
             {
@@ -90,6 +92,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             var spec = ServiceSpecMapper.Read(body);
             var warnings = await ServiceWrites.UpdateAsync(
                 manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted);
+            warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
             answer.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }

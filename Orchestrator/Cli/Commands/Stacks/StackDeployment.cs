@@ -43,6 +43,11 @@ internal sealed class StackDeployment(Invocation run, StackSteps steps, TextWrit
         // Tasks resolve these names as soon as they start.
         await SendNamesAsync(steps.Names.Where(step => step is { Before: not null, IsChange: true }), ct);
         await SendServicesAsync(ct);
+        await RemoveFilesAsync(ct);
+    }
+
+    public async Task RemoveFilesAsync(CancellationToken ct)
+    {
         await RemoveFilesAsync(TaskFileClient.Secret, steps.RemovedSecrets, ct);
         await RemoveFilesAsync(TaskFileClient.Config, steps.RemovedConfigs, ct);
     }
