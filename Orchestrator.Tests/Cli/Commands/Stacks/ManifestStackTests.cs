@@ -131,6 +131,16 @@ public sealed class ManifestStackTests
     }
 
     [Test]
+    public async Task A_prune_keeps_the_secret_of_an_init_container_that_the_update_falls_back_to()
+    {
+        await cluster.OkAsync(Deploy, Shop);
+        var outcome = await cluster.RunAsync(Deploy, Deployment("web"));
+        Assert.That(outcome.ExitCode, Is.EqualTo(ExitCode.Ok));
+        Assert.That(outcome.Error, Does.Contain("kept secret shop_db.password"));
+        Assert.That(cluster.State.Secrets, Has.Count.EqualTo(1));
+    }
+
+    [Test]
     public async Task A_workload_without_replicas_keeps_its_scale()
     {
         await cluster.OkAsync(Deploy, Deployment("web", spec: ""));

@@ -53,7 +53,7 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
     {
         if (spaces.All(space => space.IsEmpty && !space.Steps.Services.Any(step => step.IsSent)))
             run.Error.WriteLine(StackDeploy.UpToDate);
-        await targets.SendAsync(spaces, run.Out, ct);
+        await targets.SendAsync([.. spaces.Select(WithoutLateRemovals)], run.Out, ct);
         await run.Out.FlushAsync(ct);
         var deployed = spaces.Where(space => !space.Steps.Services.IsEmpty).ToList();
         foreach (var name in deployed.Select(space => space.Name).Where(name => name != targets.Current))
@@ -73,6 +73,8 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
                     own, space.Steps, left < TimeSpan.Zero ? TimeSpan.Zero : left, ct);
                 if (exitCode != ExitCode.Ok)
                     return exitCode;
+                if (RemovesFilesLate(space))
+                    await new StackDeployment(own, space.Steps, run.Out).RemoveFilesAsync(ct);
             }
             catch (CliException e)
             {
@@ -81,4 +83,11 @@ internal sealed class ManifestStack(Invocation run, TargetNamespaces targets, IR
         }
         return ExitCode.Ok;
     }
+
+    /// <summary>An update keeps the secrets and configs that it would fall back to until it has completed.</summary>
+    private bool RemovesFilesLate(NamespaceStep space) => !run.IsOn("--detach") && !space.Steps.Services.IsEmpty;
+
+    private NamespaceStep WithoutLateRemovals(NamespaceStep space) => RemovesFilesLate(space)
+        ? space with { Steps = space.Steps with { RemovedSecrets = [], RemovedConfigs = [] } }
+        : space;
 }
