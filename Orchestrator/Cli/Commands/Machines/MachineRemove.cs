@@ -117,7 +117,7 @@ internal sealed class MachineRemove(
             await machine.WaitAsync("drain", DrainLimit, async () =>
             {
                 var left = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
-                return left.Count > 0 ? $"tasks on the node: {left.Count}" : null;
+                return left.Count > 0 ? DrainWatcher.Blocked(left) ?? $"tasks on the node: {left.Count}" : null;
             }, ct);
         }
         if (plan.Demotes)

@@ -1,6 +1,7 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Tasks;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Cli.Commands.Nodes;
 
@@ -13,19 +14,38 @@ internal static class DrainWatcher
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Longer than the default deadline, which only tasks with a volume and a budget outlast.</summary>
+    private static readonly TimeSpan BlockedLimit = TimeSpan.FromSeconds(70);
+
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
     {
         var told = "";
         var views = await NamespaceView.AllAsync(run, ct);
+        var (count, progressAt) = (int.MaxValue, run.Now);
         while (true)
         {
-            var left = await RemainingAsync(views, await NameSearch.NodeAsync(run, node, ct), ct);
+            var current = await NameSearch.NodeAsync(run, node, ct);
+            if (current.Spec.Availability != NodeDrain.Availability)
+                throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
+                    + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
+            var left = await RemainingAsync(views, current, ct);
             views = [.. left.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
             var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
             if (news != told)
                 run.Error.WriteLine(told = news);
             if (left.Count == 0)
                 return ExitCode.Ok;
+            var blocked = Blocked(left);
+            if (blocked is null || left.Count < count)
+                progressAt = run.Now;
+            count = left.Count;
+            var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
+            if (!hasOwnDeadline && run.Now - progressAt > BlockedLimit)
+                throw new CliException(
+                    ExitCode.Failed, $"the drain is not complete: {blocked}", null,
+                    "The drain continues when the budget allows it.\n"
+                    + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
+                    + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
             await Task.Delay(Period, run.Context.Clock, ct);
         }
     }
@@ -40,6 +60,13 @@ internal static class DrainWatcher
                 .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
         return left;
     }
+
+    /// <returns>null unless a task waits for its service's budget</returns>
+    public static string? Blocked(IEnumerable<(NamespaceView View, TaskRow Row)> left) => (
+        from task in left
+        let reason = task.Row.Task.Status.StopBlockedBy
+        where reason is not null
+        select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {reason}").FirstOrDefault();
 
     /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
     private static bool Remains(TaskDto task, NodeDto node) =>
@@ -65,6 +92,8 @@ internal static class DrainWatcher
     {
         if (Ended.Contains(task.Task.DesiredState ?? ""))
             return "is stopping";
+        if (task.Task.Status.StopBlockedBy is { } reason)
+            return $"keeps running: {reason}";
         if (task.Task.JobIteration is not null)
             return "can run to completion until the deadline";
         if (task.Task.Slot is not > 0)
