@@ -7,7 +7,12 @@ public static class StreamCopy
     private const int BufferBytes = 256 * 1024;
 
     /// <summary>Larger reads than <see cref="Stream.CopyToAsync(Stream)"/>, which passes on each 4 kB block.</summary>
-    public static async Task CopyAsync(Stream source, Stream target, CancellationToken ct)
+    public static Task CopyAsync(Stream source, Stream target, CancellationToken ct) =>
+        CopyAsync(source, target, observe: null, ct);
+
+    /// <param name="observe">sees each block before it is written</param>
+    public static async Task CopyAsync(
+        Stream source, Stream target, Action<ReadOnlySpan<byte>>? observe, CancellationToken ct)
     {
         while (true)
         {
@@ -19,6 +24,7 @@ public static class StreamCopy
                 var count = await source.ReadAsync(buffer, ct);
                 if (count == 0)
                     return;
+                observe?.Invoke(buffer.AsSpan(0, count));
                 await target.WriteAsync(buffer.AsMemory(0, count), ct);
                 await target.FlushAsync(ct);
             }

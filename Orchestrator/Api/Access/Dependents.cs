@@ -18,7 +18,7 @@ internal static class Dependents
         {
             var kind = StoredKinds.ByTable[
                 int.Parse(claim.Key[prefix.Length..].Split('/')[0], CultureInfo.InvariantCulture)];
-            return $"{kind.Name} {AuditTarget.NameOf(kind.Find(state, claim.Value)) ?? claim.Value}";
+            return $"{kind.Name} {AuditNames.NameOf(kind.Find(state, claim.Value)) ?? claim.Value}";
         })];
         if (names.Length > 0)
             throw ApiException.Conflict(

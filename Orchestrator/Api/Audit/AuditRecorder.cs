@@ -14,7 +14,7 @@ namespace Orchestrator.Api.Audit;
 
 /// <summary>
 /// The outermost middleware of a listener. It records changes, sessions, reads of keys and files, and denials, just
-/// before the response starts.
+/// before the response starts. A streamed response can still fail, so it is recorded when it ends.
 /// </summary>
 /// <param name="hasSecretPaths">the listener's credential is in the path, and its denial is a 404</param>
 internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
@@ -44,13 +44,15 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
 
     public async Task InvokeAsync(HttpContext http)
     {
-        var target = new AuditTarget(self => Record(http, self));
+        var target = new AuditTarget(http, self => Record(http, self));
         http.Features.Set(target);
         http.Response.OnStarting(static state =>
         {
-            ((AuditTarget)state).Complete();
+            var started = (HttpContext)state;
+            if (started.Response.ContentLength is not null || IsSession(started, started.Response.StatusCode))
+                started.Features.Get<AuditTarget>()?.Complete();
             return Task.CompletedTask;
-        }, target);
+        }, http);
         try
         {
             await next(http);
@@ -68,16 +70,11 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
         var status = target.IsHijacked ? StatusCodes.Status101SwitchingProtocols : http.Response.StatusCode;
         var isAnonymous = caller == Caller.Anonymous;
-        var result = status is 401 or 403 || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths))
-                ? AuditEntry.Denied
-            : status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method)) ? AuditEntry.Started
-            : status >= 400 || target.HasFailed ? AuditEntry.Failed
-            : http.RequestAborted.IsCancellationRequested ? AuditEntry.Aborted
-            : AuditEntry.Ok;
-        if (!IsRecorded(permission, http.Request.Method, result))
+        var result = ResultOf(http, target, status, isAnonymous);
+        if (target.IsDryRun || !IsRecorded(permission, http, result))
             return;
         var isFailure = result is AuditEntry.Denied or AuditEntry.Failed
-            || (result == AuditEntry.Aborted && target.Name is null);
+            || (result == AuditEntry.Aborted && target is { Name: null, HasProposed: false });
         if (isFailure && !_failures.GetOrAdd(
             caller.Name.GetHashCode(StringComparison.Ordinal) & (Buckets - 1),
             _ => new TokenBucket(burst: 500, perSecond: 1, api.Time)).TryTake())
@@ -96,21 +93,51 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             Namespace = !isAnonymous && permission is not null && caller.HasRoleIn(caller.Namespace)
                 && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission)) ? caller.Namespace : "",
             Action = permission?.ToString() ?? "",
-            Target = Clean(target.Name ?? (hidesPath ? "" : http.RouteText("id") + http.RouteText("name"))),
+            Target = Clean(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
             Request = Clean($"{http.Request.Method} {path}"),
             Result = result,
             Status = result == AuditEntry.Aborted ? 0 : status,
         });
     }
 
-    private static bool IsRecorded(Permission? permission, string method, string result) => permission switch
+    private static bool IsSession(HttpContext http, int status) =>
+        status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method));
+
+    private string ResultOf(HttpContext http, AuditTarget target, int status, bool isAnonymous)
+    {
+        if (status is 401 or 403 || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths)))
+            return AuditEntry.Denied;
+        if (IsSession(http, status))
+            return AuditEntry.Started;
+        if (status >= 400 || target.HasFailed)
+            return AuditEntry.Failed;
+        if (http.RequestAborted.IsCancellationRequested)
+            return AuditEntry.Aborted;
+        return target.StartsOperation ? AuditEntry.Started : AuditEntry.Ok;
+    }
+
+    /// <summary>IDs are resolved within the request's namespace, whose operators can read the entry.</summary>
+    private string RequestedName(HttpContext http, AuditTarget target)
+    {
+        var text = RequestedNames.OfUrl(http);
+        if (text.Length == 0)
+            return target.Requested;
+        if (api.Manager is not { } manager || http.RequiredPermission() is not { } permission)
+            return text;
+        return AuditNames.OfId(permission, manager.For(http).State, text) ?? text;
+    }
+
+    private static bool IsRecorded(Permission? permission, HttpContext http, string result) => permission switch
     {
         { Kind: "web-ui-file" } => false, // the sign-in form is the response to a 401
         _ when result == AuditEntry.Denied => true,
         null or { Kind: "command" } or { Verb: Verb.Plan } => false, // a command's own requests are recorded
-        { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(method) =>
+        { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(http.Request.Method) =>
             result != AuditEntry.Ok, // without an upgrade, these routes only name the task
         { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",
+        // Polling a drain or the cluster's backups needs the permission of the change, but changes nothing.
+        { Kind: "node" or "backup" } when HttpMethods.IsGet(http.Request.Method) => false,
+        { Kind: "backup" } => !http.Request.Path.StartsWithSegments("/swarmnet/v1/cluster-backup/snapshots"),
         _ => true,
     };
 

@@ -5,9 +5,11 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Http;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Security.Access;
 using Orchestrator.Serialization;
 
 namespace Orchestrator.Api.Engines;
@@ -96,15 +98,23 @@ internal static class EngineProxy
         if (HttpMethods.IsHead(http.Request.Method)
             || response.StatusCode is HttpStatusCode.NoContent or HttpStatusCode.NotModified)
             return;
+        Action<ReadOnlySpan<byte>>? observe = null;
+        if (HttpMethods.IsPost(http.Request.Method) && response.StatusCode == HttpStatusCode.OK
+            && http.RequiredPermission() is { Kind: "engine-image" or "engine-host" })
+        {
+            observe = new EngineProgress(http).Observe;
+            http.Response.ContentLength = null; // with a length, the audit entry would precede the outcome
+        }
         // `docker run` starts its container only after the head of `wait`.
         if (http.Response.ContentLength is null)
             await Respond.BeginAsync(http, http.Response.ContentType ?? Respond.JsonType);
         try
         {
-            await StreamCopy.CopyAsync(await response.Content.ReadAsStreamAsync(ct), http.Response.Body, ct);
+            await StreamCopy.CopyAsync(await response.Content.ReadAsStreamAsync(ct), http.Response.Body, observe, ct);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
+            AuditTarget.Fail(http);
             http.Abort(); // a truncated response must not look complete
         }
     }

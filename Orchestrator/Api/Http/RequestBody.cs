@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Api.Access;
+using Orchestrator.Api.Audit;
 
 namespace Orchestrator.Api.Http;
 
@@ -33,7 +34,11 @@ internal static class RequestBody
                 if (read.Buffer.Length > Limit)
                     throw TooLarge();
                 if (read.IsCompleted)
-                    return Parse(read.Buffer, type);
+                {
+                    var body = Parse(read.Buffer, type);
+                    http.Features.Get<AuditTarget>()?.Requested = RequestedNames.OfBody(body);
+                    return body;
+                }
                 if (read.Buffer.Length > Small)
                     await place.TakeAsync(http.RequestAborted);
                 consumed = read.Buffer.Start;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Orchestration.Backups;
@@ -60,6 +61,7 @@ internal sealed partial class RequestGate(
         if (http.Response.HasStarted)
         {
             LogCutOff(error, http.Request.Method, http.Request.Path);
+            AuditTarget.Fail(http);
             http.Abort();
             return;
         }

@@ -22,6 +22,7 @@ internal sealed class RebalanceEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.RebalanceRequestDto);
+        manager.Audit?.IsDryRun = request.DryRun == true;
         var most = request.MaxMoves ?? UsualMoves;
         if (most is < 1 or > MostMoves)
             throw ApiException.Bad($"MaxMoves: {most} is not a number from 1 to {MostMoves}");

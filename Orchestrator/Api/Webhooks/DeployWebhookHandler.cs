@@ -60,6 +60,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     {
         var manager = context.RequireManager(http);
         var hook = http.Features.GetRequiredFeature<ServiceHook>();
+        manager.Audit?.Name = manager.State.Service(hook.ServiceId)?.Spec.Name;
         // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
         if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
         {
