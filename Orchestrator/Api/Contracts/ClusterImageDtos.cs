@@ -35,6 +35,9 @@ public sealed record ImagePushRequestDto
 
     /// <summary>Names or IDs; empty for all nodes.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [];
+
+    /// <summary>Built for the request's namespace. Refused if another namespace uses the tag.</summary>
+    public bool IsBuild { get; set; }
 }
 
 public sealed record ImagePushPlanDto

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Api.Audit;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
@@ -73,6 +74,8 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             || !layers.All(layer => layer is not null && ImageName.IsDigest(layer)))
             throw ApiException.Bad($"Layers: expected at most {ImageConfig.MaxLayers} digests");
         var state = manager.State;
+        if (request.IsBuild)
+            BuiltImages.RequireOwnTag(state, manager.Namespace, name);
         var platform = new ImagePlatform(request.Platform?.Architecture ?? "", request.Platform?.Os ?? "", "");
         var probe = new ImageStreamRequest
         {
@@ -97,6 +100,8 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         LongBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
         var node = Lookups.Node(manager.State, http.Argument("node"));
+        var tag = PushedReference.TagOf(name);
+        manager.Audit?.Name = $"{tag} on {node.Description.Hostname}";
         if (http.Number("tagged-at", "millisecond") is not { } time
             || time == 0 || time > (ulong)manager.Time.GetUtcNow().AddYears(100).ToUnixTimeMilliseconds())
             throw ApiException.Bad("tagged-at: expected the value TaggedAt of the plan");
@@ -106,11 +111,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
         // A client that is still sending would see a broken connection instead of the error.
         await http.Request.Body.CopyToAsync(Stream.Null, ct);
-        var tag = PushedReference.TagOf(name);
         reply = await AfterReportAsync(
             manager, node.Id, reply,
             copies => copies.Any(copy => copy.Tag == tag && copy.Image.TaggedAt >= import.TaggedAt),
             ct);
+        if (reply.Error.Length > 0)
+            AuditTarget.Fail(http);
         await Respond.JsonAsync(http, Write(node, reply), ClusterImageJson.Wire.NodeImageResultDto);
     }
 
@@ -131,7 +137,9 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
                 manager, node.Id, await NodesOf(manager).RequestAsync(node.Id, request, ct),
                 copies => !copies.Any(IsTagged), ct),
             http.RequestAborted);
-        await Respond.JsonAsync(http, results, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto);
+        if (results.Any(result => result.Skipped is not null))
+            AuditTarget.Fail(http); // the skipped node keeps the tag
+        await RespondAsync(http, results);
 
         bool IsTagged(ImageCopy copy) => copy.Image.TaggedAt > 0 && copy.Tag == tag;
     }
@@ -152,7 +160,16 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
                     copies => !copies.Any(copy => reply.Removed.Contains(copy.Image.Reference)), ct);
             },
             http.RequestAborted);
-        await Respond.JsonAsync(http, results, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto);
+        manager.Audit?.Name = string.Join(
+            ", ", results.SelectMany(result => result.Removed ?? []).Select(image => image.Split('@')[0]).Distinct());
+        await RespondAsync(http, results);
+    }
+
+    private static Task RespondAsync(HttpContext http, IReadOnlyList<NodeImageResultDto> results)
+    {
+        if (results.Any(result => result.Error is not null))
+            AuditTarget.Fail(http);
+        return Respond.JsonAsync(http, results, ClusterImageJson.Wire.IReadOnlyListNodeImageResultDto);
     }
 
     /// <summary>Waits until the state shows a node's change, so that the client's next request sees it.</summary>

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
-using Orchestrator.Orchestration.Images;
 using Orchestrator.Registries;
 using Orchestrator.Security.Access;
 
@@ -36,7 +35,7 @@ internal sealed class ImageEndpoints(ApiContext context)
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
         ImagePolicy.Require(state, image.Text);
-        var found = ImageCatalog.Find(state, image) ?? await AskAsync(() =>
+        var found = BuiltImages.Find(state, image) ?? await AskAsync(() =>
             context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto
         {

@@ -1,8 +1,8 @@
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Api.Images;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
-using Orchestrator.Orchestration.Images;
 using Orchestrator.Registries;
 
 namespace Orchestrator.Api.Services;
@@ -74,7 +74,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private async Task<Resolved> ResolveAsync(
         Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
     {
-        var pushed = ImageCatalog.Find(manager.State, wanted);
+        var pushed = BuiltImages.Find(manager.State, wanted);
         // Images that somebody brings to the nodes have no digest of a registry by which they are found.
         var nodesHaveIt = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (nodesHaveIt && !mayStayOpen)

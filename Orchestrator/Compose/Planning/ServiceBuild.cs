@@ -40,6 +40,11 @@ internal static class ServiceBuild
         return planned;
     }
 
+    /// <summary>For a service without <c>image</c>. A namespace has no underscore, so the prefix is unique.</summary>
+    public static string ImageNameOf(string key, Stack stack) =>
+        (stack.Namespace.Length == 0 ? "" : $"swarmnet-ns_{stack.Namespace}_")
+        + stack.Marks.NameOf(key).ToLowerInvariant();
+
     /// <summary>A Git repository or a remote archive, which the builder downloads.</summary>
     public static bool IsRemote(string context) => context.Contains("://", StringComparison.Ordinal)
         || context.StartsWith("git@", StringComparison.Ordinal);

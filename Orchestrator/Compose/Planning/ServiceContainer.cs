@@ -17,7 +17,7 @@ internal static class ServiceContainer
         var (added, dropped) = Capabilities(service);
         return new ContainerSpecDto
         {
-            Image = Image(service, stack.Builds ? stack.Marks.NameOf(key).ToLowerInvariant() : null),
+            Image = Image(service, stack.Builds ? ServiceBuild.ImageNameOf(key, stack) : null),
             Labels = stack.Marks.Label(Labels(service, stack.Reading)),
             // The API cannot tell an empty list from none; a single empty word clears the image's entrypoint.
             Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),

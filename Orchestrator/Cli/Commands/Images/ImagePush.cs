@@ -22,6 +22,9 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
     private long _sent;
     private long _total;
 
+    /// <inheritdoc cref="ImagePushRequestDto.IsBuild"/>
+    public bool IsBuild { get; init; }
+
     /// <param name="nodes">empty for all</param>
     /// <returns>the reference that pins the image</returns>
     /// <exception cref="CliException">a node failed, or none could take the image</exception>
@@ -64,7 +67,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
         return api.PlanPushAsync(
             new ImagePushRequestDto
             {
-                Image = _reference, Layers = image.Config.Layers, Nodes = nodes,
+                Image = _reference, Layers = image.Config.Layers, Nodes = nodes, IsBuild = IsBuild,
                 Platform = new ImagePlatformDto { Os = platform.Os, Architecture = platform.Architecture },
             },
             ct);

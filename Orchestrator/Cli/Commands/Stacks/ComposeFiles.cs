@@ -25,9 +25,12 @@ internal static class ComposeFiles
     public static InputFiles Of(Invocation run) => new(run.Context, run.List(Files));
 
     /// <summary>Warnings are told, and all errors together thrown.</summary>
-    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds)
+    public static StackPlan Plan(Invocation run, InputFiles files, string stack, bool builds, string space)
     {
-        var input = InputOf(files, stack) with { Profiles = [.. run.List(Profiles)], Builds = builds };
+        var input = InputOf(files, stack) with
+        {
+            Profiles = [.. run.List(Profiles)], Builds = builds, Namespace = space,
+        };
         var plan = Read(run, () => StackPlanner.Plan(input), areManifests: false);
         Tell(run, plan.Warnings);
         return plan;

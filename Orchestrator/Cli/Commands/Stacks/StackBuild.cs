@@ -1,3 +1,4 @@
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Images;
 using Orchestrator.Compose;
 
@@ -7,6 +8,20 @@ namespace Orchestrator.Cli.Commands.Stacks;
 internal static class StackBuild
 {
     public const string FlagName = "--build";
+
+    /// <inheritdoc cref="ComposeInput.Namespace"/>
+    public static async Task<string> NamespaceAsync(Invocation run, CancellationToken ct)
+    {
+        try
+        {
+            var name = await TargetNamespaces.CurrentAsync(run, ct);
+            return name == TargetNamespaces.Default ? "" : name;
+        }
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+        {
+            return ""; // a manager without namespaces
+        }
+    }
 
     public static async Task RunAsync(Invocation run, StackPlan plan, CancellationToken ct)
     {
@@ -29,7 +44,7 @@ internal static class StackBuild
         foreach (var tag in builds.Select(service => service.Build!.Image))
         {
             using var source = await ImageSource.FromEngineAsync(run, tag, ct);
-            await new ImagePush(run, source.Archive, tag, source.Images[0].Value).RunAsync([], ct);
+            await new ImagePush(run, source.Archive, tag, source.Images[0].Value) { IsBuild = true }.RunAsync([], ct);
         }
     }
 }

@@ -51,7 +51,8 @@ internal static class StackDeploy
     private static async Task<StackSteps> PreviewAsync(
         Invocation run, InputFiles files, bool builds, CancellationToken ct)
     {
-        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds);
+        var space = builds ? await StackBuild.NamespaceAsync(run, ct) : "";
+        var plan = ComposeFiles.Plan(run, files, StackNames.Check(run.Arguments[0]), builds, space);
         if (builds)
             await StackBuild.RunAsync(run, plan, ct);
         return await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
