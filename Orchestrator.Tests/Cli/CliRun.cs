@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Orchestrator.Cli;
+using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Tests.Cli;
 
@@ -29,6 +30,10 @@ internal static class CliRun
             Out = output, Error = error, Clock = new QuickClock(),
             OpenOutput = () => new TextStream(output), OpenErrorOutput = () => new TextStream(error),
         }.WithHostPaths());
+        // A leading -H stands for the test's usual daemon, which suggested commands need not name.
+        var variable = context.Variable;
+        if (args is ["-H" or "--host", var host, ..])
+            context = context with { Variable = name => variable(name) ?? (name == ApiAddress.Variable ? host : null) };
         var exitCode = await CliApplication.RunAsync(args, hosts, context, ct).WaitAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
         return new CliOutcome(exitCode, output.ToString(), error.ToString());
     }

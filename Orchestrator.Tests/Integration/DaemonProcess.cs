@@ -144,7 +144,10 @@ internal sealed class DaemonProcess : IAsyncDisposable
 
     /// <summary>The product's own client against this daemon.</summary>
     public Task<ProgramResult> SwarmnetAsync(params string[] arguments) =>
-        Programs.RunAsync(Program, ["--host", $"unix://{Socket}", .. arguments]);
+        Programs.RunAsync(new ProcessStartInfo(Program, ["--host", $"unix://{Socket}", .. arguments])
+        {
+            Environment = { ["SWARMNET_HOST"] = $"unix://{Socket}" }, // so suggested commands need no -H
+        });
 
     /// <summary>Makes a cluster of this node; returns the address of its manager.</summary>
     /// <param name="spec">of the cluster; null: one that takes nobody for lost because this machine is busy</param>

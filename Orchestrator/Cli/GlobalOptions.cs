@@ -25,12 +25,9 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 
     public bool Version { get; init; }
 
-    /// <summary>The flags that a suggested command needs in order to act on the same objects.</summary>
-    public string HintFlags => (Context is null ? "" : $" --context {Context}")
-        + (Host is not null && (Context is not null || Host.StartsWith(SshAddress.Scheme, StringComparison.Ordinal))
-            ? $" -H {Host}"
-            : "")
-        + (Namespace is null ? "" : $" --namespace {Namespace}");
+    /// <summary>The flags that a suggested command needs in order to reach the same daemon.</summary>
+    public string HintFlags =>
+        (Context is null ? "" : $" --context {Quoted(Context)}") + (Host is null ? "" : $" -H {Quoted(Host)}");
 
     /// <summary>Whether the flag may also follow a command that has no flag of that name.</summary>
     public static bool MayFollowCommand(string name) => name is "--namespace" or "-n" or "--context";
@@ -59,6 +56,11 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
         "--context" => this with { Context = value },
         _ => this with { Host = value },
     };
+
+    private static string Quoted(string word) =>
+        word.All(c => char.IsAsciiLetterOrDigit(c) || "_@%+=:,./-".Contains(c, StringComparison.Ordinal))
+            ? word
+            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private static bool TakesValue(string name) => name is "-H" or "--host" || MayFollowCommand(name);
 

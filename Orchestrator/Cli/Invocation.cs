@@ -17,11 +17,12 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     private ApiAddress? _address;
     private bool _sharesTransport;
 
-    public CliContext Context => context;
+    public CliContext Context => field ??= context with { Error = WithHints(context.Error) };
 
-    public TextWriter Out => context.Out;
+    /// <summary>Data stays as it is. Only reports for people get <see cref="Hints"/>.</summary>
+    public TextWriter Out => field ??= IsReport ? WithHints(context.Out) : context.Out;
 
-    public TextWriter Error => context.Error;
+    public TextWriter Error => Context.Error;
 
     /// <summary>Chosen at the first use, so that a damaged context does not block the commands that repair it.
     /// </summary>
@@ -29,8 +30,20 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public GlobalOptions Globals => globals;
 
-    /// <summary>For messages that suggest a command. Errors that end the command need no call.</summary>
-    public CommandHints Hints => new(globals.HintFlags, command.Name is "init" or "join" or "leave" or "restore");
+    /// <summary>For suggested commands. Errors, reports and all text on <see cref="Error"/> need no call.</summary>
+    public CommandHints Hints
+    {
+        get
+        {
+            var isHostImplied = globals.Context is null && globals.Host == context.Variable(ApiAddress.Variable);
+            // The variable may have been set for this command only.
+            var space = globals.Namespace ?? context.Variable(GlobalOptions.NamespaceVariable);
+            return new(isHostImplied ? "" : globals.HintFlags, command.Name is "init" or "join" or "leave" or "restore")
+            {
+                Namespace = string.IsNullOrEmpty(space) ? null : space,
+            };
+        }
+    }
 
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 
@@ -122,6 +135,18 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
                 $"invalid {flag}: {e.Message}", $"in {flag} {text}", $"See: swarmnet {command.Path} --help");
         }
     }
+
+    private bool IsReport => command.Path.Split(' ') switch
+    {
+        ["explain", _] => Text("--format") != "json",
+        ["volume" or "certificate" or "node", "inspect"] => IsGiven("--pretty"),
+        ["volume", "backup"] => IsGiven("--show"),
+        ["service", "create"] => IsGiven("--dry-run"),
+        _ => false,
+    };
+
+    private TextWriter WithHints(TextWriter output) =>
+        Hints.IsEmpty ? output : new HintWriter(output, Hints with { IsAboutHost = false });
 
     private string InCommand => $"in \"swarmnet {command.Path}\"";
 

@@ -6,8 +6,7 @@ namespace Orchestrator.WebUi;
 
 /// <summary>A command's only connection: this daemon's socket, with the caller's token on every request.</summary>
 /// <param name="browser">the caller's address, for the audit log</param>
-/// <param name="space">the namespace that the caller has selected, if any</param>
-internal sealed class CommandConnection(string socketPath, string token, string browser, string? space)
+internal sealed class CommandConnection(string socketPath, string token, string browser)
 {
     private volatile bool _wasDenied;
 
@@ -21,9 +20,6 @@ internal sealed class CommandConnection(string socketPath, string token, string 
     {
         request.Headers.Add(ApiAuthenticator.TokenHeader, token);
         request.Headers.Add(AuditRecorder.FromHeader, browser);
-        if (space is not null && request.RequestUri is { } uri
-            && !uri.AbsolutePath.StartsWith("/ns/", StringComparison.Ordinal))
-            request.RequestUri = new Uri(uri, $"/ns/{space}{uri.PathAndQuery}");
         return request;
     }
 

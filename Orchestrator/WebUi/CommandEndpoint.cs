@@ -63,9 +63,12 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         var output = Channel.CreateBounded<CommandOutputDto>(
             new BoundedChannelOptions(MaxBufferedChunks) { FullMode = BoundedChannelFullMode.DropOldest });
         var connection = new CommandConnection(
-            socketPath, WebUiAuthenticator.BearerToken(http), AuditRecorder.ClientOf(http),
-            NamespacePrefix.Selected(http));
-        var context = ContextOf(connection, FilesOf(request), output.Writer);
+            socketPath, WebUiAuthenticator.BearerToken(http), AuditRecorder.ClientOf(http));
+        var space = NamespacePrefix.Selected(http);
+        var context = ContextOf(connection, FilesOf(request), output.Writer) with
+        {
+            Variable = name => name == GlobalOptions.NamespaceVariable ? space : null,
+        };
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var command = ExecuteAsync([.. request.Arguments], context, output.Writer, stop.Token);
         try

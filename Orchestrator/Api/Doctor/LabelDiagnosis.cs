@@ -15,7 +15,8 @@ internal static class LabelDiagnosis
     public static IEnumerable<Finding> Of(StateSnapshot state) =>
         (state.Cluster is { } cluster ? LabelWarnings.Of(cluster.Spec) : [])
             .Concat(state.Services.Values.SelectMany(service => LabelWarnings.Of(service.Spec)
-                .Concat(NetworkPolicyChecks.UnknownCallers(state, service.Spec))))
+                .Concat(NetworkPolicyChecks.UnknownCallers(state, service.Spec))
+                .Select(text => service.Namespace.Length == 0 ? text : $"namespace {service.Namespace}: {text}")))
             .Take(MaxFindings)
             .Select(warning => new Finding(
                 Severity.Warn, "labels", warning, "the setting is not applied", "correct or remove the label"));

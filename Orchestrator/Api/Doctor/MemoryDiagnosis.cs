@@ -18,6 +18,6 @@ internal static class MemoryDiagnosis
     [
         new Finding(Severity.Warn, "memory", $"{node} is under memory pressure: {reason}",
             "the node takes no new tasks, and the kernel may kill processes there",
-            "find the largest tasks (swarmnet top) and limit their memory, or lower the node's --min-free-memory"),
+            "limit the memory of the largest tasks (swarmnet top -A), or lower the node's --min-free-memory"),
     ];
 }

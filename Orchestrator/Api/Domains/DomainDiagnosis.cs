@@ -60,7 +60,7 @@ internal static class DomainDiagnosis
             [
                 .. findings[..MaxFindings],
                 new(findings[MaxFindings].Severity, Check, $"{findings.Length - MaxFindings} more findings are omitted",
-                    "further routes may not work", "see swarmnet route ls"),
+                    "further routes may not work", "see swarmnet route ls -A"),
             ];
         return findings.Length > 0 ? findings : [new(Severity.Ok, Check, routes is [var only]
             ? $"{GatewayOptions.NameOf(only.Route)} is ready"
@@ -100,7 +100,9 @@ internal static class DomainDiagnosis
         let problem = RouteAdmission.StoredProblem(state, service)
         where problem is not null
         select new Finding(Severity.Error, Check, $"service {service.UniqueName}: {problem}",
-            "requests may fail or reach another service", "correct the labels with swarmnet service update");
+            "requests may fail or reach another service",
+            "correct the labels with swarmnet service update --label-add KEY=VALUE "
+            + service.Spec.Name + Namespaces.Flag(service.Namespace));
 
     private static IEnumerable<Finding> OfBackends(ServiceRoute[] routes) =>
         from route in routes

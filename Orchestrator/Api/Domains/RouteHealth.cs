@@ -97,7 +97,8 @@ internal sealed class RouteHealth
                 Consequence = "HTTPS clients do not trust it",
             },
             CertificateState.Pending or CertificateState.Unused => new(RouteDto.CertificatePending,
-                "the certificate has not been issued yet", "wait, or see swarmnet certificate ls", isServed),
+                "the certificate has not been issued yet",
+                $"wait, or see swarmnet certificate ls{Namespaces.Flag(_service.Namespace)}", isServed),
             CertificateState.Expired => new(
                 RouteDto.CertificateFailed, $"the certificate expired at {Text(status.ExpiresAt)}{error}", remedy),
             CertificateState.Expiring or CertificateState.Failing => new(RouteDto.CertificateFailed, isServed

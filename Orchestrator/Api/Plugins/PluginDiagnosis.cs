@@ -54,9 +54,10 @@ internal static class PluginDiagnosis
         group secret by secret.Driver!.Name into secrets
         select new Finding(Severity.Error, Check,
             $"plugin {secrets.Key} is not enabled as a secret provider, but services use its secrets, such as "
-            + secrets.First().Name,
+            + Namespaces.Qualify(secrets.First().Namespace, secrets.First().Name),
             "new tasks of those services wait, including restarts",
-            $"run swarmnet plugin enable {secrets.Key}, or store the values with swarmnet secret update NAME FILE");
+            $"run swarmnet plugin enable {secrets.Key}, or store the values with swarmnet secret update "
+            + $"{secrets.First().Name} FILE{Namespaces.Flag(secrets.First().Namespace)}");
 
     private static IEnumerable<Finding> OfManifests(PluginRecord plugin, PluginManifest[] manifests)
     {

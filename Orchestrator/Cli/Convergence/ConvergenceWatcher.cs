@@ -26,7 +26,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         {
             var name = _lastSeen?.Name ?? service;
             run.Error.WriteLine("Stopped watching. The operation continues in the background.");
-            run.Error.WriteLine(run.Hints.Apply($"Check progress: swarmnet service ps {name}"));
+            run.Error.WriteLine($"Check progress: swarmnet service ps {name}");
             return ExitCode.Interrupted;
         }
         catch (OperationCanceledException)

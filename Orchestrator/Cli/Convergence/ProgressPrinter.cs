@@ -27,6 +27,7 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
 
     public void Show(IReadOnlyList<string> lines)
     {
+        lines = [.. lines.Select(WithHints)];
         if (redraw)
             Redraw(lines);
         else
@@ -34,6 +35,13 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
                 output.WriteLine(line);
         _last = lines;
         output.Flush();
+    }
+
+    /// <summary>A line that the flags make longer is cut again, because a wrapped line cannot be redrawn.</summary>
+    private string WithHints(string line)
+    {
+        var complete = (output as HintWriter)?.Hints.Apply(line) ?? line;
+        return complete == line ? line : ProgressLines.Cut(complete, style);
     }
 
     /// <summary>One write, so that nothing flickers.</summary>

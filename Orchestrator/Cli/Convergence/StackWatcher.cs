@@ -32,7 +32,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
             run.Error.WriteLine("Stopped watching. The deployment continues in the background.");
-            run.Error.WriteLine(run.Hints.Apply($"Check progress: swarmnet stack ps {stack}"));
+            run.Error.WriteLine($"Check progress: swarmnet stack ps {stack}");
             return ExitCode.Interrupted;
         }
         catch (OperationCanceledException)

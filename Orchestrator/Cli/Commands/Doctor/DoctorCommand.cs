@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Stacks;
 using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands.Doctor;
@@ -21,13 +22,19 @@ internal static class DoctorCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var isJson = run.Choice("--format", "table", "json") == "json";
-        var findings = await FindAsync(run, ct);
+        // A finding names its object's namespace unless that is default. A remote credential may select another one.
+        var selectsOther = run.Address is { Namespace: not null } or { Target: not null };
+        var hints = run.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
+        var findings = (await FindAsync(run, ct)).Select(finding => finding with
+        {
+            What = hints.Apply(finding.What),
+            Why = finding.Why is null ? null : hints.Apply(finding.Why),
+            Fix = finding.Fix is null ? null : hints.Apply(finding.Fix),
+        }).ToList();
         if (isJson)
             run.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
         else
-            Write(run.Out, [.. findings.Select(one => one.Fix is { } fix
-                ? one with { Fix = run.Hints.Apply(fix) }
-                : one)]);
+            Write(run.Out, findings);
         return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
     }
 

@@ -21,6 +21,8 @@ internal static class RouteListCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var routes = await run.Api.ListRoutesAsync(run.Arguments is [var service] ? service : null, ct);
+        foreach (var route in routes.Where(route => route.Message is not null))
+            route.Message = run.Hints.Apply(route.Message!);
         if (run.IsOn("--quiet"))
             foreach (var route in routes)
                 run.Out.WriteLine(route.Url);

@@ -41,9 +41,9 @@ internal static class ServiceUrls
                 ? run.Hints.Apply($"URL: {url} ({route.Status}: {message})")
                 : $"URL: {url}");
         if (urls.Length > MaxLines)
-            run.Error.WriteLine(run.Hints.Apply($"and {urls.Length - MaxLines} more: see swarmnet route ls"));
+            run.Error.WriteLine($"and {urls.Length - MaxLines} more: see swarmnet route ls");
         if (urls.SelectMany(url => routes[url]).Any(route => route.Tls == "internal"))
-            run.Error.WriteLine(run.Hints.Apply("Clients must trust the internal CA: see swarmnet certificate ca"));
+            run.Error.WriteLine("Clients must trust the internal CA: see swarmnet certificate ca");
     }
 
     /// <returns>nothing after an error: the deployment has succeeded, even if the caller may not read routes</returns>

@@ -145,8 +145,8 @@ internal static class ImportCommands
                 import.Require(Open(plan), $"{plan.Title} has open points, so it was not stopped");
                 await new StackCutover(import, scene.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
-                run.Error.WriteLine(run.Hints.Apply(
-                    $"To return to Swarm: swarmnet import rollback {import.Source} {string.Join(' ', plan.Units)}"));
+                run.Error.WriteLine(
+                    $"To return to Swarm: swarmnet import rollback {import.Source} {string.Join(' ', plan.Units)}");
             }
         }
         return ExitCode.Ok;

@@ -133,7 +133,7 @@ internal sealed class ImportRun : IDisposable
         }
         catch (OperationCanceledException)
         {
-            Run.Error.WriteLine(Run.Hints.Apply($"Interrupted: the services may be stopped in both systems.\n{ways}"));
+            Run.Error.WriteLine($"Interrupted: the services may be stopped in both systems.\n{ways}");
             throw;
         }
     }

@@ -94,7 +94,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
                 var missing = new List<string>();
                 foreach (var service in global)
                     if (await Run.Api.ListTasksAsync([new("service", service.Name)], token) is [])
-                        missing.Add($"{service.Name} has no task: see swarmnet explain {service.Name}");
+                        missing.Add($"{service.Name} has no task: see swarmnet explain service {service.Name}");
                 return missing;
             }, ct);
         foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))

@@ -93,12 +93,12 @@ internal static class ExplanationText
         run.Out.WriteLine(task.Again switch
         {
             null => "  The restart policy allows no further restart. To start the task again: "
-                + run.Hints.Apply($"swarmnet service update --force {service}"),
+                + $"swarmnet service update --force {service}",
             { } again when again > run.Now => $"  Next attempt in {Ages.Describe(again - run.Now).ToLowerInvariant()}",
             _ => $"  The replacement task is {task.State}",
         });
         if (task.TaskId is { } id)
-            run.Out.WriteLine(run.Hints.Apply($"  See the logs: swarmnet service logs {id}"));
+            run.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
     }
 
     private static void WriteClosed(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
@@ -124,7 +124,7 @@ internal static class ExplanationText
             if (finding.Why is { } why)
                 run.Out.WriteLine($"    {why}");
             if (finding.Fix is { } fix)
-                run.Out.WriteLine(run.Hints.Apply($"    Fix: {fix}"));
+                run.Out.WriteLine($"    Fix: {fix}");
         }
     }
 

@@ -57,16 +57,19 @@ internal static class RebalanceCommand
                 + string.Join(", ", hot.Select(node => $"{node.Name} ({DecisionText.Percent(node.LoadPercent)})")));
         if (answer.UnderWay > 0)
             run.Error.WriteLine($"Already moving: {Tasks(answer.UnderWay)}, counted against --max-moves.");
-        run.Error.WriteLine(run.Hints.Apply(Summary(answer.Moves, run.IsOn("--dry-run"))));
+        run.Error.WriteLine(Summary(run, answer.Moves));
     }
 
-    private static string Summary(IReadOnlyList<MoveDto> moves, bool isDryRun)
+    private static string Summary(Invocation run, IReadOnlyList<MoveDto> moves)
     {
         if (moves.Count == 0)
             return "No tasks to move.";
-        return isDryRun
+        var service = moves[0].Service.Split('/') is [var space, var name]
+            ? $"{name} --namespace {space}"
+            : moves[0].Service + (run.Address.Namespace is null ? "" : " --namespace default");
+        return run.IsOn("--dry-run")
             ? $"{Tasks(moves.Count)} would be moved. Nothing was changed."
-            : $"{Tasks(moves.Count)} will be moved. Check progress: swarmnet service ps {moves[0].Service}";
+            : $"{Tasks(moves.Count)} will be moved. Check progress: swarmnet service ps {service}";
     }
 
     private static string Tasks(int count) =>

@@ -28,8 +28,8 @@ internal static class QueueCommands
                 ["Name", "Weight", "Guarantee", "Allocated", "Borrowed", "Share", "FairShare", "Waiting", "OldestWait"])
                 .Write(run.Out, queues, run.Text("--format"));
             if (queues is [{ Enabled: false }, ..] && !run.Has("--format"))
-                run.Error.WriteLine(run.Hints.Apply("Fair sharing is off, because no namespace has queue settings. To "
-                    + "enable it: swarmnet namespace update --weight 1 default"));
+                run.Error.WriteLine("Fair sharing is off, because no namespace has queue settings. To "
+                    + "enable it: swarmnet namespace update --weight 1 default");
             return ExitCode.Ok;
         })
     {

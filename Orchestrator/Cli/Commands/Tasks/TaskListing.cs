@@ -15,6 +15,9 @@ internal static class TaskListing
         if (tasks.Count == 0)
             return [];
         var names = named ? await NamesAsync(run, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
+        var hints = run.Hints;
+        foreach (var status in tasks.Select(task => task.Status).Where(status => status.Err is not null))
+            status.Err = hints.Apply(status.Err!);
         return Arrange(tasks, id => names.GetValueOrDefault(id, id));
     }
 
