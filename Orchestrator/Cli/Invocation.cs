@@ -45,6 +45,9 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         }
     }
 
+    /// <summary>The warnings about services that this command has printed.</summary>
+    public HashSet<string> ShownWarnings { get; } = new(StringComparer.Ordinal);
+
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 
     /// <summary>Opened at the first use.</summary>

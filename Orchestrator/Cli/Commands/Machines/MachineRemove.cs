@@ -90,6 +90,11 @@ internal sealed class MachineRemove(
             return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
         var plan = RemovalPlanner.Plan(
             node, machine.Info?.Swarm.NodeId == node.Id, nodes, await VolumesAsync(node, ct), run.IsOn("--force"));
+        if (!plan.DeletesCluster && !run.IsOn("--force")
+            && await cluster.PathWarningsAsync(node.Id, ct) is { Length: > 0 } paths)
+            throw new CliException(
+                ExitCode.Conflict, "services keep data in folders on this host", paths.TrimEnd(),
+                "Move the data first, or remove the host anyway with --force.");
         return node.Id == entry && !plan.DeletesCluster
             ? throw new CliException(
                 ExitCode.Conflict, "this command reaches the cluster through this manager", null,
