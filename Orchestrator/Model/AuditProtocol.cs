@@ -11,7 +11,7 @@ public sealed record AuditEntry
     public const string Failed = "failed";
     public const string Denied = "denied";
 
-    /// <summary>An interactive session began.</summary>
+    /// <summary>An interactive session, or a backup, restore or move of a volume, began.</summary>
     public const string Started = "started";
 
     /// <summary>The client left before the response. The change may have been applied.</summary>

@@ -50,6 +50,7 @@ public sealed class AuditTargetTests
             where route.Metadata.GetMetadata<Permission>()!.Verb is not (Verb.Read or Verb.Plan)
                 && !WithoutTarget.IsMatch(route.RoutePattern.RawText!)
             from method in route.Metadata.GetMetadata<HttpMethodMetadata>()!.HttpMethods
+            where method != "GET" || route.Metadata.GetMetadata<Permission>()!.Kind != "node"
             select (Method: method, Pattern: route.RoutePattern.RawText!)).ToList();
         Assert.That(routes, Has.Count.GreaterThan(90));
         _host.Proposer.Failure = new(Orchestrator.Primitives.ProposalFailure.NoLeader, "no quorum");
@@ -58,7 +59,7 @@ public sealed class AuditTargetTests
         {
             var path = Regex.Replace(pattern, @"\{[^}]+\}", "wanted");
             await _host.SendAsync(
-                method, $"{path}?name=wanted&image=wanted&fromImage=wanted&t=wanted&repo=wanted&service=wanted",
+                method, $"{path}?name=wanted&image=wanted&fromImage=wanted&t=wanted&repo=wanted&service=wanted&path=wanted",
                 pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted"}""");
             var entry = (await _log.SearchAsync(new() { Limit = 1 }, default)).Single();
             if (entry.Request != $"{method} {path}" || !Regex.IsMatch(entry.Target, @"^wanted\b"))

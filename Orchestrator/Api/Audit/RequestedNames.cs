@@ -21,6 +21,7 @@ internal static class RequestedNames
         "/images/{**id}" when HttpMethods.IsPost(http.Request.Method) => OfImageAction(http),
         "/service-hooks/create" => Query(http, "service"),
         "/swarmnet/v1/images/push" or "/swarmnet/v1/images/untag" => Query(http, "image"),
+        "/swarmnet/v1/paths/reset" => http.Argument("path"),
         _ => $"{http.RouteText("name")}{http.RouteText("host")} {http.RouteText("id")}".Trim(),
     };
 
