@@ -60,7 +60,7 @@ public sealed class AuditTargetTests
             var path = Regex.Replace(pattern, @"\{[^}]+\}", "wanted");
             await _host.SendAsync(
                 method, $"{path}?name=wanted&image=wanted&fromImage=wanted&t=wanted&repo=wanted&service=wanted&path=wanted",
-                pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted"}""");
+                pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted","Paths":{"wanted":"."}}""");
             var entry = (await _log.SearchAsync(new() { Limit = 1 }, default)).Single();
             if (entry.Request != $"{method} {path}" || !Regex.IsMatch(entry.Target, @"^wanted\b"))
                 unnamed.Add($"{method} {pattern}");

@@ -25,7 +25,11 @@ internal static class RequestedNames
         _ => $"{http.RouteText("name")}{http.RouteText("host")} {http.RouteText("id")}".Trim(),
     };
 
-    public static string OfBody(object body) => Checked(body switch
+    public static string OfBody(object body) => body is PathBindRequestDto bind
+        ? string.Join(", ", bind.Paths?.Keys ?? [])
+        : Checked(NameOf(body));
+
+    private static string? NameOf(object body) => body switch
     {
         ServiceSpecDto service => service.Name,
         TaskFileSpecDto file => file.Name,
@@ -40,7 +44,7 @@ internal static class RequestedNames
         RegistryCredentials login => login.Server,
         JsonObject json => json.Text("Name"),
         _ => null,
-    });
+    };
 
     /// <summary>The path ends with the action: <c>app/push</c> or <c>app/tag</c>.</summary>
     private static string OfImageAction(HttpContext http)
