@@ -37,7 +37,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
 
     private async Task<int> FollowAsync(string service, bool isRollback, CancellationToken ct)
     {
-        var reader = new ServiceObserver(run.Api);
+        var reader = new ServiceObserver(run, printer);
         var tracker = new ConvergenceTracker(isRollback);
         while (true)
         {

@@ -1,5 +1,4 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Commands.Tasks;
@@ -8,7 +7,7 @@ using Orchestrator.Cli.Syntax;
 namespace Orchestrator.Cli.Convergence;
 
 /// <summary>Asks the daemon how a service is.</summary>
-internal sealed class ServiceObserver(ApiClient api)
+internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
 {
     private const int PollsBetweenNodeLists = 5;
 
@@ -21,7 +20,7 @@ internal sealed class ServiceObserver(ApiClient api)
 
     public async Task<Observation> ReadAsync(string id, CancellationToken ct)
     {
-        var service = await api.GetServiceAsync(id, ct);
+        var service = await run.Api.GetServiceAsync(id, ct);
         var tasks = await ReadTasksAsync(new("service", service.Id), ct);
         return Observe(service, tasks.Current, tasks.Former);
     }
@@ -30,7 +29,7 @@ internal sealed class ServiceObserver(ApiClient api)
     public async Task<IReadOnlyList<Observation>> ReadAllAsync(
         KeyValuePair<string, string> label, CancellationToken ct)
     {
-        var services = await api.ListServicesAsync(FilterSyntax.ToJson([label]), withStatus: false, ct);
+        var services = await run.Api.ListServicesAsync(FilterSyntax.ToJson([label]), withStatus: false, ct);
         var tasks = await ReadTasksAsync(label, ct);
         var current = tasks.Current.ToLookup(task => task.ServiceId);
         var former = tasks.Former.ToLookup(task => task.ServiceId);
@@ -40,11 +39,22 @@ internal sealed class ServiceObserver(ApiClient api)
     private async Task<ReadTasks> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
     {
         // First those that are replaced: in the other order one could be gone, and its successor not be seen yet.
-        var former = await api.ListTasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
-        var current = await api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
+        var former = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
+        var current = await run.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
+        ShowWarnings(current);
         if (_polls++ % PollsBetweenNodeLists == 0)
-            _nodes = await api.ListNodesAsync(null, ct);
+            _nodes = await run.Api.ListNodesAsync(null, ct);
         return new ReadTasks(current, [.. former.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
+    }
+
+    /// <summary>A node may know more about an image than the managers did when the spec was stored.</summary>
+    private void ShowWarnings(IEnumerable<TaskDto> tasks)
+    {
+        var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(run.ShownWarnings).ToList();
+        if (warnings.Count == 0)
+            return;
+        printer?.Show(Array.Empty<string>()); // the next redraw would overwrite the warnings
+        ServiceUpdateCalls.Warn(run, warnings);
     }
 
     private Observation Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> former) =>

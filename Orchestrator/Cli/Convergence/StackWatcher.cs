@@ -44,7 +44,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private async Task<int> FollowAsync(
         ImmutableSortedDictionary<string, ConvergenceTracker> trackers, ProgressPrinter? printer, CancellationToken ct)
     {
-        var reader = new ServiceObserver(run.Api);
+        var reader = new ServiceObserver(run, printer);
         while (true)
         {
             var seen = (await reader.ReadAllAsync(label, ct))

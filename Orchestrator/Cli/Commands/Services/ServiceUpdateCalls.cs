@@ -46,6 +46,7 @@ internal static class ServiceUpdateCalls
 
     public static void Warn(Invocation run, IReadOnlyList<string>? warnings)
     {
+        run.ShownWarnings.UnionWith(warnings ?? []);
         foreach (var warning in warnings ?? [])
             run.Error.WriteLine($"Warning: {warning}");
     }
