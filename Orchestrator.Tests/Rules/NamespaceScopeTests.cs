@@ -26,6 +26,7 @@ public sealed class NamespaceScopeTests
         ["Networks/NetworkWrites.cs"] = "checks whether other namespaces use a network, and names none",
         ["Services/ServiceWrites.cs"] = "plans against all tasks, and reports the caller's service",
         ["Tasks/TaskEndpoints.cs"] = "lists a node's tasks of all namespaces only for a cluster-wide caller",
+        ["Volumes/ImageVolumeWarnings.cs"] = "reads nodes, and the service that the request has just written",
         ["Volumes/VolumeEndpoints.cs"] = "lists a drain's moves of all namespaces only for callers who may drain",
         ["Webhooks/WebhookAuthenticator.cs"] = "finds the webhook that determines the namespace",
     };

@@ -117,7 +117,7 @@ public sealed class AuditTargetTests
 
     [TestCase("/build?t=app:1", """{"stream":"echo \"errorDetail\": none"}""", "app:1|ok")]
     [TestCase("/build?t=app:1", """{"errorDetail":{"code":1},"error":"exit 1"}""", "app:1|failed")]
-    [TestCase("/images/create?fromImage=app&tag=1", """{"errorDetail":{},"error":"no space"}""", "app:1|failed")]
+    [TestCase("/images/create?fromImage=app&tag=1", """{"errorDetail":{"message":"no space"},"error":"no space"}""", "app:1|failed")]
     [TestCase("/images/load", """{"stream":"Loaded image: app:1\n"}""", "app:1|ok")]
     public async Task A_stream_of_progress_is_recorded_with_its_outcome(string path, string lastLine, string expected)
     {

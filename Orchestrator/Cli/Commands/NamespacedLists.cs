@@ -3,7 +3,7 @@ using Orchestrator.Cli.Rendering;
 
 namespace Orchestrator.Cli.Commands;
 
-/// <summary>Implements <c>--all-namespaces</c> for lists: runs the list in each namespace, and joins the rows.</summary>
+/// <summary>Implements <c>--all-namespaces</c>: runs a list in each namespace, and joins the rows.</summary>
 internal static class NamespacedLists
 {
     public const string FlagName = "--all-namespaces";

@@ -53,7 +53,7 @@ internal static class ExplainCommands
             var name = await NameSearch.OwnNameAsync(run, run.Arguments[0], ct);
             var parts = await NamespaceView.ReadAsync(
                 await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
-            return parts[0] with
+            return parts is [var only] ? only : parts[0] with
             {
                 Waiting = [.. parts.SelectMany(part => part.Waiting).OrderBy(waiting => waiting.Since)],
                 LeftOut = parts.Sum(part => part.LeftOut),
