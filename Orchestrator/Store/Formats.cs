@@ -142,6 +142,7 @@ public static class Formats
     internal static int OfTask(ServiceTask task) => task switch
     {
         { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => DataSafety,
+        { Status: { ImageVolumes.IsEmpty: false } or { IsRestarting: true } } => DataSafety,
         { Nomination: not null } => Usage,
         { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Pods,
         { Status.Detected: not null } => Gateway,
