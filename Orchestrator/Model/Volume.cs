@@ -103,6 +103,9 @@ public sealed record VolumeInventory
     /// <summary>Removals that the node has completed or given up.</summary>
     [Key(1)] public ImmutableArray<VolumeRemovalResult> Removals { get; init; } = [];
 
+    /// <summary>It is from a restored cluster backup. The node's next report replaces it.</summary>
+    [Key(2)] public bool IsFromBackup { get; init; }
+
     public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
 
     /// <summary>The volume is listed, or would be if it existed.</summary>

@@ -12,16 +12,20 @@ internal static class SoleManager
     /// back as what they were. Their rows, labels and tasks stay. Pure.
     /// </summary>
     /// <param name="manager">as it is to be; its row may exist or not</param>
-    public static Transaction Of(StateSnapshot state, Node manager) => Transaction.Of(
-    [
-        .. FormerManagers(state, manager.Id).Select(node => Change.Update(node with
-        {
-            Spec = node.Spec with { Role = NodeRole.Worker },
-            ManagerAddress = "",
-        })),
-        state.Node(manager.Id) is null ? Change.Create(manager) : Change.Update(manager),
-        .. VolumeHolds.AfterRecovery(state),
-    ]);
+    public static Transaction Of(StateSnapshot state, Node manager)
+    {
+        var nodes = FormerManagers(state, manager.Id)
+            .Select(node => node with { Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "" })
+            .Append(manager);
+        var isRestore = state.Node(manager.Id) is null;
+        if (isRestore && state.Level >= Formats.DataSafety)
+            nodes = nodes.UnionBy(state.Nodes.Values, node => node.Id).Select(PendingReports.Awaited);
+        return Transaction.Of(
+        [
+            .. nodes.Select(node => state.Node(node.Id) is null ? Change.Create(node) : Change.Update(node)),
+            .. VolumeHolds.AfterRecovery(state),
+        ]);
+    }
 
     public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>
         state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);

@@ -20,6 +20,8 @@ internal static class CurrentCopies
         var rows = RowsOf(state, name).ToArray();
         var inventory = state.Node(node)?.Description.Volumes;
         var unchanged = new ResolvedVolume { Name = name, EngineName = name };
+        if (PendingReports.IsAwaited(state.Node(node)))
+            return unchanged with { Refusal = PendingReports.TextOf(state.Node(node)!) };
         if (Array.Find(rows, copy => copy.IsActive && copy.NodeId == node) is { } own)
             return unchanged with { EngineName = own.EngineName, Refusal = RefusalFor(state, own) };
         // A volume that a user created on this node is not a copy, although it has the same name.

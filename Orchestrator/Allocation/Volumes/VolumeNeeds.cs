@@ -51,20 +51,25 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
     /// <inheritdoc cref="RefusalFor(Volume)"/>
     public string? RefusalFor(Node node, string engineName)
     {
+        if (PendingReports.IsAwaited(node))
+            return PendingReports.TextOf(node);
         var row = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
         if (row is { IsActive: true } or { Hold: not null })
             return RefusalFor(row);
         var found = node.Description.Volumes?.Find(engineName);
         var name = row?.Name ?? found?.CopyOf ?? engineName;
+        var isUnknown = row is null
+            ? found is { Id.Length: > 0 } or { Identity: not null }
+            : VolumeReference.To(row).HasBecomeCurrent(found);
         if (state.Volumes.StartingWith($"{name}/").Any())
-            return RefusalForSpare(name, row is null && found is { Id.Length: > 0 } or { Identity: not null });
+            return RefusalForSpare(name, isUnknown);
         return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
             ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}: remove the service first"
             : null;
     }
 
     /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
-    /// <param name="isUnknown">a cluster created the copy, but this state has no row for it</param>
+    /// <param name="isUnknown">a cluster created the copy, but this state does not know its role</param>
     private string? RefusalForSpare(string name, bool isUnknown)
     {
         var mayBeNewest = isUnknown
@@ -76,7 +81,8 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
     }
 
     private bool IsUnavailable(Volume copy) =>
-        state.Node(copy.NodeId) is not { IsReady: true } || Users.IsMissing(copy);
+        state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
+        || Users.IsMissing(copy);
 
     /// <summary>Scaling down releases the highest slots. Scaling to 0 only stops a service, and releases none.
     /// </summary>

@@ -2,6 +2,7 @@ using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Engines;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Scheduling;
 using Orchestrator.Store;
 using Orchestrator.Utilization;
@@ -163,7 +164,10 @@ internal sealed class ContainerPlanner(
             nodes = [predecessor.NodeId];
         else if (current is [{ IsBound: true } bound]
             && (state.Node(bound.NodeId) is { } home ? IsEligible(home, others) : nodes.Count == 1))
-            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}");
+            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}"
+                + (state.Node(bound.NodeId) is { IsDown: false }
+                    ? ""
+                    : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})"));
         Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
         if (holders.Length == 0)
             return state.Nodes.Values.FirstOrDefault(node => node.Description.RunsImages && IsEligible(node, others)

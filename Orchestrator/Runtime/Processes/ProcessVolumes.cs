@@ -60,7 +60,8 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
             if (Find(volume.EngineName) is var found && !volume.Matches(found))
             {
                 _changed.Set();
-                throw new RuntimeException(RuntimeFailure.NotYet, EngineVolumes.MissingText(volume, task.NodeId, found));
+                throw new RuntimeException(
+                    RuntimeFailure.NotYet, EngineVolumes.MissingText(volume, task.NodeId, found));
             }
     }
 

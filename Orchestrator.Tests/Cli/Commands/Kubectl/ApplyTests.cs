@@ -102,6 +102,9 @@ public sealed class ApplyTests
     {
         await cluster.ApplyAsync(Secret("db", "a: x, b: y") + Deployment("web", container: UsesSecret));
         Assert.That(await cluster.ApplyAsync(Secret("db", "a: z")), Is.EqualTo("secret/db configured\n"));
+        Assert.That(cluster.Secrets(), Does.Contain("db.b"), "the update may fall back to it");
+        await cluster.CompleteUpdateAsync("web");
+        await cluster.ApplyAsync(Secret("db", "a: z"));
         var secret = cluster.State.Secrets.Values.Single(one => !one.IsReplaced);
         Assert.That((secret.Name, secret.Data.Span[0]), Is.EqualTo(("db.a", (byte)'z')));
         Assert.That(cluster.Service("web").Spec.Template.Container.Secrets.Single().Id, Is.EqualTo(secret.Id));

@@ -51,6 +51,9 @@ internal sealed class ManifestCluster(ApiHost host) : IAsyncDisposable
     public static string InNamespace(string space, string objects) =>
         objects.Replace("\nmetadata: { ", $"\nmetadata: {{ namespace: {space}, ", StringComparison.Ordinal);
 
+    public Task CompleteUpdateAsync(string name) => Host.ApplyAsync(
+        Change.Update(Service(name) with { UpdateStatus = Service(name).UpdateStatus! with { State = UpdateState.Completed } }));
+
     public Service Service(string name, string space = "default") =>
         State.In(Namespaces.ToStored(space)).ServiceNamed(name) ?? throw new AssertionException($"there is no service {name}");
 

@@ -54,6 +54,8 @@ public sealed class ManifestStackTests
         Assert.That(cluster.Service("shop_web").Spec.Template.Pod!.Containers.Single().Container.Secrets.Single().Id, Is.EqualTo(secret.Id));
         await cluster.OkAsync(Deploy, Deployment("web"));
         Assert.That(cluster.Service("shop_web").Spec.Template.Pod, Is.Null);
+        await cluster.CompleteUpdateAsync("shop_web");
+        await cluster.OkAsync(Deploy, Deployment("web"));
         Assert.That(cluster.Secrets().Concat(cluster.ServiceNames()), Is.Empty, "pruned");
     }
 
