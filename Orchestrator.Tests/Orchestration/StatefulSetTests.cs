@@ -1,3 +1,4 @@
+using Orchestrator.Api.Services.Specs;
 using Orchestrator.Dispatching;
 using Orchestrator.Manifests;
 using Orchestrator.Model;
@@ -5,6 +6,7 @@ using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
 using Orchestrator.Tests.Agents.Pods;
+using Orchestrator.Tests.Manifests;
 using Orchestrator.Tests.Volumes;
 
 namespace Orchestrator.Tests.Orchestration;
@@ -13,6 +15,23 @@ internal sealed class StatefulSetTests
 {
     /// <summary>The options of a StatefulSet without a claim, as version 0.3 stored them and as they are now.</summary>
     private const string Released = "exclusive=true", Current = "reschedule=never";
+
+    [TestCase("{}", false)]
+    [TestCase("{swarmnet.exclusive: 'true'}", true)]
+    public void A_manifest_is_exclusive_only_by_its_annotation(string annotations, bool isExclusive)
+    {
+        var spec = ServiceSpecMapper.Read(Translated.Of($$"""
+            apiVersion: apps/v1
+            kind: StatefulSet
+            metadata: { name: app, annotations: {{annotations}} }
+            spec:
+              serviceName: app
+              selector: { matchLabels: { app: a } }
+              template: { metadata: { labels: { app: a } }, spec: { containers: [{ name: m, image: app }] } }
+            """).Service("app"));
+        Assert.That(ServiceOptions.Exclusive.Of(spec), Is.EqualTo(isExclusive));
+        Assert.That(Exclusiveness.IsRequested(spec), Is.EqualTo(isExclusive));
+    }
 
     [TestCase(Formats.DataSafety, false, Released)]
     [TestCase(Formats.DataSafety - 1, true, Released)]

@@ -3,6 +3,7 @@ using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Orchestration;
 using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Volumes;
 
@@ -61,6 +62,27 @@ internal sealed class SuspensionTests
         var cluster = Held();
         Report(cluster, phase, TaskState.Shutdown);
         Assert.That(CopyOf(cluster).Hold!.IsBroken, Is.EqualTo(isBroken));
+    }
+
+    [TestCase(false, false, false)]
+    [TestCase(true, false, true)]
+    [TestCase(true, true, false)]
+    public void A_stopped_task_keeps_its_route_unless_another_one_serves(bool hasStopped, bool hasPeer, bool isRouted)
+    {
+        var plane = NetworkedPlane.Create();
+        plane.Propose(new Transaction { Format = Formats.DataSafety });
+        plane.AddNetworkedNode("one", 1);
+        var db = plane.AddNetworkedService("db", publishes: true);
+        plane.AddNetworkedTask(db, "t1", "one");
+        var task = plane.State.Tasks.Values.Single();
+        if (hasPeer)
+            plane.AddNetworkedTask(db, "t2", "one");
+        var stopped = task.Status with { Error = "stopped", Suspension = new() { Phase = SuspensionPhase.Stopped } };
+        plane.Apply(Change.Update(task with
+        {
+            Suspension = new() { Reason = "backup" }, Status = hasStopped ? stopped : task.Status,
+        }));
+        Assert.That(ServiceRoutes.Of(plane.State, db, null)!.Tasks[task.Key].Serves, Is.EqualTo(isRouted));
     }
 
     private static ServiceTask TaskOf(VolumeCluster cluster) => cluster.State.Tasks.Values.Single();

@@ -54,11 +54,14 @@ internal static class EventRules
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
         StringMap.Empty.Add("name", leader.Description.Hostname).AddChange("leader", "false", "true"));
 
-    /// <summary>The transient states before Running have no events.</summary>
+    /// <summary>The transient states before Running have no events. A restart in place counts as a failure.</summary>
     private static void EmitTask(EventBatch batch, Change change)
     {
-        if (change.Value is ServiceTask { Status.State: >= TaskState.Running and var state } task
-            && state != batch.Before.Task(task.Id)?.Status.State)
+        if (change.Value is ServiceTask { Status.Restarts: > 0 } restarted
+            && restarted.Status.Restarts > batch.Before.Task(restarted.Id)?.Status.Restarts)
+            batch.Add(Table.Tasks, TaskState.Failed.Word(), restarted.Key, OfTask(restarted, batch.After));
+        if (change.Value is ServiceTask { Status.CurrentState: >= TaskState.Running and var state } task
+            && state != batch.Before.Task(task.Id)?.Status.CurrentState)
             batch.Add(Table.Tasks, state.Word(), task.Key, OfTask(task, batch.After));
         if (change.Value is ServiceTask changed)
             QueueEvents.EmitTask(batch, changed);
