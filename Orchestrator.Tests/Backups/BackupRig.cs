@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Orchestration;
 using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;
 using Orchestrator.Tests.Volumes;
@@ -101,9 +102,24 @@ internal sealed class BackupRig
             Assert.That(steps, Is.LessThan(100));
             Assert.That(Cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Refusal, Is.Null);
             Observe();
+            SuspendAndResume();
             Cluster.Run(rounds: 5);
         }
         return State.All(StoredKinds.BackupRuns)[id];
+    }
+
+    private void SuspendAndResume()
+    {
+        var controller = new SuspensionController();
+        foreach (var node in State.Nodes.Keys)
+            foreach (var part in controller.Decide(new ReconcileContext(State, Now, Cluster.Plane.Ids), node).Parts)
+                Cluster.Plane.Apply([.. part.Changes]);
+        foreach (var task in State.Tasks.Values.Where(task => task.Status.State == TaskState.Running))
+        {
+            var reported = task.Suspension is { } wanted ? new SuspensionStatus { Number = wanted.Number, Phase = SuspensionPhase.Stopped } : null;
+            if (reported != task.Status.Suspension)
+                Cluster.Plane.Apply(Change.Update(task with { Status = task.Status with { Suspension = reported } }));
+        }
     }
 
     private ImmutableArray<Change> Next()

@@ -47,7 +47,7 @@ internal static class RunGroups
             || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
             return MembersOf(state, run);
         var catalog = new BackupCatalog(state);
-        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(copy, catalog);
+        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(copy);
         if (siblings.Count == 0)
             return [run];
         if (state.Level < Formats.DataSafety)

@@ -186,6 +186,8 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                     : history.LineageOf(member.Volume).Accepted(copy, repository);
                 if (lineage != copy.Lineage)
                     warnings.Add(ReplacedWarning(member));
+                if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
+                    warnings.Add(unsaved);
             }
             var parent = history.SnapshotsOf(member.Volume)
                 .LastOrDefault(one => SnapshotNames.KindOf(one) == kind && history.IsOwn(one));
@@ -197,7 +199,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         }
         return Enter(
             kind == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
-            prepared.Select(member => member.Warned(string.Join("; ", warnings))));
+            prepared.Select(member => member.Warned(string.Join("; ", warnings.Distinct()))));
     }
 
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,

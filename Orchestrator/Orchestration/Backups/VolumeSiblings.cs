@@ -12,6 +12,8 @@ namespace Orchestrator.Orchestration.Backups;
 /// </summary>
 internal sealed partial class VolumeSiblings(StateSnapshot state, string space)
 {
+    private readonly BackupCatalog _catalog = new(state);
+
     private Service[] Services => field ??=
         [.. state.Services.Values.Where(service => service.Namespace == space && service.Spec.Template.HasMounts())];
 
@@ -29,7 +31,7 @@ internal sealed partial class VolumeSiblings(StateSnapshot state, string space)
         .Concat(SlotsOf(volume).Select(slot => slot.Mounts))
         .Select(mounts => mounts.Where(one => !one.Mount.ReadOnly && VolumeMounts.IsLocal(one.Mount))
             .Select(one => EngineNames.Plain(one.Name)).ToArray())
-        .Where(names => names.Contains(volume)).SelectMany(names => names)
+        .Where(names => names.Contains(volume)).SelectMany(names => names).Concat(FormerSiblingsOf(volume))
         .Where(name => name != volume).Distinct().Order(StringComparer.Ordinal);
 
     /// <summary>The siblings that pass the test, their siblings that do, and so on.</summary>
@@ -43,10 +45,24 @@ internal sealed partial class VolumeSiblings(StateSnapshot state, string space)
     }
 
     /// <summary>The other volumes that a backup of this copy saves in the same stop.</summary>
-    public List<string> SavedWith(Volume copy, BackupCatalog catalog) => Connected(copy.PlainName, name =>
-        catalog.PolicyOf(space, name) is { Settings.Consistency: BackupConsistency.Stop }
+    public List<string> SavedWith(Volume copy) => Connected(copy.PlainName, name =>
+        _catalog.PolicyOf(space, name) is { Settings.Consistency: BackupConsistency.Stop }
         && BackupCatalog.ActiveCopies(state, space, name) is [{ IsCreated: true } other]
         && other.NodeId == copy.NodeId);
+
+    /// <summary>The volumes of a removed service still belong together: it may be deployed again.</summary>
+    private IEnumerable<string> FormerSiblingsOf(string volume)
+    {
+        if (SlotsOf(volume).Any())
+            return [];
+        var ofSlots = BackupCatalog.ActiveCopies(state, space, volume).SelectMany(copy => state.VolumesOn(copy.NodeId)
+            .Where(other => other.IsActive && other.Namespace == space && other.Slots.Intersect(copy.Slots).Any()));
+        // A volume that was reset or removed has no slots.
+        var last = _catalog.BackupsOf(space, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+        var ofLastSet = last is null ? [] : RunGroups.MembersOf(state, last);
+        return ofSlots.Select(copy => copy.PlainName).Union(ofLastSet.Select(run => run.Volume))
+            .Where(other => !SlotsOf(other).Any());
+    }
 
     private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsOf(string volume)
     {
