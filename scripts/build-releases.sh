@@ -10,7 +10,9 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-for commit in 34b414c e38a8a5; do
+releases=(e38a8a5 869349d)
+[[ ${SWARMNET_TEST_SCALE:-} == all ]] || releases+=(34b414c) # only long tests run the first release
+for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }
     echo "building the released version $commit"

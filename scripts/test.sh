@@ -58,8 +58,8 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
 lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 # The next four run at once, and are filled to take about equally long.
-lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,NetworkUpgrade,Recovery}Tests Page.PageTests \
-  {Gateway,ClusterEngine,TaskAccess}LabTests
+lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,NetworkUpgrade,ProductionUpgrade,Recovery}Tests \
+  Page.PageTests {Gateway,ClusterEngine,TaskAccess}LabTests
 lane applications Integration.{Application,StacksLab,Durability}Tests TaskSocketLabTests OldestEngineTests \
   {Namespace,SecurityContext,PushedImage,PortInference,VolumeMove}LabTests \
   Chaos.ChaosTests Page.{TeamPage,Terminal}Tests

@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Cli;
 
 public sealed class ReleasedFlagsTests
 {
-    [TestCase(ReleasedVersion.Second)]
+    [TestCase(ReleasedVersion.Second), TestCase(ReleasedVersion.Third)]
     public async Task Every_released_command_and_flag_is_in_the_help(string release)
     {
         var lines = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release, "flags.txt"));

@@ -7,7 +7,7 @@ using Orchestrator.Tests.Integration.Chaos;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>What a released version has stored opens, whole, and then has what this version has.</summary>
-[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second)]
+[TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second), TestFixture(ReleasedVersion.Third)]
 internal sealed class ReleasedDataTests(string release)
 {
     private readonly string _data = Path.Combine(AppContext.BaseDirectory, "Testdata", "upgrade", release);
@@ -51,8 +51,10 @@ internal sealed class ReleasedDataTests(string release)
         var shown = await _daemon.Api.ReadAsync($"/nodes/{(string)node["ID"]!}");
         Assert.That(Missing(node["Spec"]!, shown["Spec"], "Spec"), Is.Empty);
         await _daemon.Api.WaitRunningAsync("web", IsFirst ? 3 : 2);
-        if (!IsFirst)
+        if (release == ReleasedVersion.Second)
             await Eventually.True("a process for each of the 9 tasks", () => _daemon.TaskProcesses().Length == 9);
+        if (release == ReleasedVersion.Third)
+            await CheckNodeDataAsync();
         (await _daemon.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = 4)).Succeeded();
         await _daemon.Api.WaitRunningAsync("web", 4);
         await CheckSecretsAsync();
@@ -104,6 +106,27 @@ internal sealed class ReleasedDataTests(string release)
         Assert.That(token, Is.EqualTo((await ReadAsync("worker-token")).Trim()));
         await Eventually.Get("the network that a new cluster has", () => _daemon.Api.ReadAsync("/networks"),
             networks => networks.AsArray().Any(network => (string?)network!["Name"] == "ingress"));
+        if (release == ReleasedVersion.Third)
+            await CheckFactsAsync();
+    }
+
+    private async Task CheckFactsAsync()
+    {
+        const string script = """program=$1 host=$2; s() { "$program" -H "$host" "$@"; }; . "$0"; facts""";
+        var facts = await Programs.RunAsync(
+            "bash", "-c", script, Path.Combine(_data, "facts.sh"), Programs.Swarmnet, $"unix://{_daemon.Socket}");
+        Assert.That(facts.Succeeded(), Is.EqualTo((await ReadAsync("facts.txt")).Trim()));
+    }
+
+    /// <summary>What a data directory has and a backup lacks.</summary>
+    private async Task CheckNodeDataAsync()
+    {
+        var row = (await ReadAsync("volume-row")).Trim();
+        await Eventually.Get("the volume's data in its task", () => _daemon.SwarmnetAsync("exec", "db", "cat", "/mnt/row"),
+            result => result.Output.Trim() == row);
+        await Eventually.Get("the pod's sidecar", () => _daemon.SwarmnetAsync("exec", "-c", "side", "pod", "true"),
+            result => result.ExitCode == 0);
+        Assert.That((await _daemon.SwarmnetAsync("audit")).Succeeded(), Does.Match("create service.*pod"));
     }
 
     private static string[] Addresses(JsonNode service) =>

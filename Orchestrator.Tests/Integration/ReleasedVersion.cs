@@ -9,6 +9,9 @@ internal static class ReleasedVersion
     /// <summary>The second release: it has networks, secrets and jobs, and reads format 9.</summary>
     public const string Second = "e38a8a5";
 
+    /// <summary>Version 0.3: it has namespaces, domains, pods and volume backups, and reads format 16.</summary>
+    public const string Third = "869349d";
+
     /// <summary>Ignores the test where the binary cannot be had.</summary>
     public static string Require(string commit)
     {
