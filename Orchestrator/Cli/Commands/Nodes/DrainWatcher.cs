@@ -69,7 +69,7 @@ internal static class DrainWatcher
         select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {reason}").FirstOrDefault();
 
     /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
-    private static bool Remains(TaskDto task, NodeDto node) =>
+    internal static bool Remains(TaskDto task, NodeDto node) =>
         !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
 
     /// <summary>How many are left, and for each service what one of them waits for.</summary>
