@@ -122,7 +122,7 @@ internal static class RollingUpdate
     {
         if (progress.StaysBesideCanary(old))
             return;
-        if (successor.Status.State is TaskState.Running or TaskState.Complete
+        if (successor.Status.CurrentState is TaskState.Running or TaskState.Complete
             || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)))
             StopFor(plan, progress, old, successor);
         else if (!progress.IsOutdated(old) && !NodeFitness.IsDrained(plan.State, old))

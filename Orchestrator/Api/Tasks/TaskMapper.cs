@@ -64,7 +64,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private TaskStatusDto Status(ServiceTask task, string? blocked) => new()
     {
         Timestamp = task.Status.Timestamp,
-        State = task.Status.State.Word(),
+        State = task.Status.CurrentState.Word(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
         Notice = Wire.OrNull(Notice(task, blocked)),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Model.Words;
 using Orchestrator.Primitives;
 using Orchestrator.Scheduling;
 using Orchestrator.Scheduling.Explaining;
@@ -79,7 +80,11 @@ internal sealed class MoveGroup
                 return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
                     + $"{copy.PlainName}, and cannot follow it: remove that container first";
         }
-        return ObstacleOn(_state.Node(_copies[0].NodeId), _copies[0].Hostname);
+        var source = _state.Node(_copies[0].NodeId);
+        var obstacle = ObstacleOn(source, _copies[0].Hostname);
+        return source is { IsDown: false }
+            ? obstacle
+            : $"{obstacle}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}";
     }
 
     /// <summary>Runs the scheduler's filters on the state as it would be after the move.</summary>
