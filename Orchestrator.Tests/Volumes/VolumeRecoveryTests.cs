@@ -4,6 +4,7 @@ using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Volumes;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
+using Orchestrator.Recovery;
 using Orchestrator.Store;
 using static Orchestrator.Tests.Volumes.VolumeCluster;
 
@@ -20,7 +21,7 @@ public sealed class VolumeRecoveryTests
 
     private StateSnapshot State => _cluster.State;
 
-    private Volume Current => State.Volumes.Values.Single(copy => copy.IsActive);
+    private Volume Current => State.Volumes.Values.Single(copy => copy is { Name: "data", IsActive: true });
 
     [SetUp]
     public void Begin()
@@ -95,6 +96,21 @@ public sealed class VolumeRecoveryTests
         _db = _cluster.Create("db", Named("data"));
         Connect("b");
         AssertRunsOn(newest);
+    }
+
+    [Test]
+    public void A_first_placement_waits_until_all_nodes_have_reported_or_are_down([Values("bca", "abc")] string order)
+    {
+        var original = Current;
+        Restore(_emptyBackup);
+        _cluster.Plane.Apply([.. SoleManager.Of(State, new Node { Id = new("d") }).Changes]);
+        _db = _cluster.Create("db", Named("data"));
+        var other = _cluster.Create("other", Named("new"));
+        Assert.That(_cluster.Copies, Is.Empty);
+        _cluster.Set(NodeState.Down, "d");
+        Connect(order);
+        Assert.That(_cluster.NodesOf(other), Is.Not.Empty);
+        AssertRunsOn(original);
     }
 
     [Test]
