@@ -139,6 +139,7 @@ public sealed class VolumeRecoveryTests
         Restore(_backup);
         Connect("ba");
         AssertRunsOn(original);
+        Assert.That(State.VolumesOn(new("b")).Single().IsIncomplete, "without a row, a later first placement would adopt it");
     }
 
     [Test]

@@ -23,7 +23,7 @@ internal static class VolumeIdentities
         return
         [
             .. from copy in state.VolumesOn(node)
-               where copy is { IsIncomplete: false, Removal.Length: 0 }
+               where copy.Removal.Length == 0
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.Replaces(stored[copy.EngineName].FirstOrDefault())
                select new VolumeIdentityUpdate { Volume = VolumeReference.To(copy), Identity = identity },
@@ -50,6 +50,6 @@ internal static class VolumeIdentities
     {
         Signature = TagSignature.Sign(state.Cluster, string.Join(
             '\n', "volume identity", identity.Id, identity.Name, identity.Origin, identity.Generation,
-            identity.IsStale, identity.IsPerNode, string.Join(' ', identity.Slots))),
+            identity.IsStale, identity.IsIncomplete, identity.IsPerNode, string.Join(' ', identity.Slots))),
     };
 }

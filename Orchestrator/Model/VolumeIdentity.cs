@@ -4,7 +4,6 @@ namespace Orchestrator.Model;
 
 /// <summary>
 /// The part of a <see cref="Volume"/> that its node stores beside the data, so that it outlives the managers' state.
-/// An incomplete copy has none.
 /// </summary>
 [MessagePackObject]
 public sealed record VolumeIdentity
@@ -32,10 +31,14 @@ public sealed record VolumeIdentity
     /// <summary>A manager's signature of the other fields.</summary>
     [Key(7)] public string Signature { get; init; } = "";
 
+    /// <inheritdoc cref="Volume.IsIncomplete"/>
+    [Key(8)] public bool IsIncomplete { get; init; }
+
     public static VolumeIdentity Of(Volume copy) => new()
     {
         Id = copy.Id, Name = copy.Name, Origin = copy.Origin, Generation = copy.Generation, IsStale = copy.IsStale,
         IsPerNode = copy.IsPerNode, Slots = copy.IsPerNode ? [.. copy.Slots.Take(MaxSlots)] : [],
+        IsIncomplete = copy.IsIncomplete,
     };
 
     /// <summary>Managers that were restored from a backup must not overwrite a later identity.</summary>

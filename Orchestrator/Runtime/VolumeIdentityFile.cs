@@ -56,8 +56,15 @@ internal static class VolumeIdentityFile
         Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
 
     private static string Format(VolumeIdentity identity) => string.Join(
-        '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, identity.IsStale ? "stale" : "current",
+        '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature, "");
+
+    private static string StateOf(VolumeIdentity identity) => identity switch
+    {
+        { IsIncomplete: true } => "incomplete",
+        { IsStale: true } => "stale",
+        _ => "current",
+    };
 
     private static VolumeIdentity? Parse(string text)
     {
@@ -67,9 +74,9 @@ internal static class VolumeIdentityFile
             return null;
         return new VolumeIdentity
         {
-            Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state == "stale",
+            Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
-            Signature = signature,
+            IsIncomplete = state == "incomplete", Signature = signature,
         };
     }
 }

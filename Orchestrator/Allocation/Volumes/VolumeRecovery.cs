@@ -38,7 +38,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         {
             Id = identity.Id, EngineName = found.Name, Origin = identity.Origin, Slots = identity.Slots,
             StoredGeneration = identity.Generation, IsStale = identity.IsStale, IsPerNode = identity.IsPerNode,
-            IsCreated = true, IsLabelled = found.Id == identity.Id,
+            IsIncomplete = identity.IsIncomplete, IsCreated = true, IsLabelled = found.Id == identity.Id,
         };
     }
 
@@ -49,9 +49,11 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private void RecordStale(Volume copy)
     {
         var known = _draft.CopiesOf(copy.Name);
-        if (known.Count == 0)
+        if (known.Any(row => IsSame(row, copy)))
+            return;
+        if (!copy.IsIncomplete && known.All(row => row.IsIncomplete))
             _draft.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 });
-        else if (!known.Any(row => IsSame(row, copy)))
+        else
             _draft.PutKeepingGeneration(copy);
     }
 
