@@ -1,5 +1,6 @@
 using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Serialization;
 using Orchestrator.Store;
 
 namespace Orchestrator.Recovery;
@@ -7,6 +8,9 @@ namespace Orchestrator.Recovery;
 /// <summary>The change that a cluster's nodes go through when one manager carries on alone.</summary>
 internal static class SoleManager
 {
+    /// <summary>Half of the largest log entry.</summary>
+    private const int MaxAwaitedBytes = 4 * 1024 * 1024;
+
     /// <summary>
     /// All other managers become workers: their part of the log is of another group now, so that they could not come
     /// back as what they were. Their rows, labels and tasks stay. Pure.
@@ -19,7 +23,7 @@ internal static class SoleManager
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null;
         if (isRestore && state.Level >= Formats.DataSafety)
-            nodes = nodes.UnionBy(state.Nodes.Values, node => node.Id).Select(PendingReports.Awaited);
+            nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.Awaited);
         return Transaction.Of(
         [
             .. nodes.Select(node => state.Node(node.Id) is null ? Change.Create(node) : Change.Update(node)),
@@ -29,4 +33,17 @@ internal static class SoleManager
 
     public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>
         state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);
+
+    /// <summary>As many as fit into the transaction, beginning with those that have volumes.</summary>
+    private static IEnumerable<Node> NodesToAwait(StateSnapshot state)
+    {
+        var bytes = 0;
+        foreach (var node in state.Nodes.Values.OrderBy(node => node.Description.Volumes is null))
+        {
+            bytes += RecordSerializer.Serialize(node).Length;
+            if (bytes > MaxAwaitedBytes)
+                yield break;
+            yield return node;
+        }
+    }
 }
