@@ -164,7 +164,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private string? ReasonToWait(Assignment task)
     {
-        if (HasStrayPredecessor(task))
+        if (StrayTasks.Block(All().Select(runner => runner.View), task))
             return "waiting for the previous task's container to stop";
         var stopped = task.Shared.FirstOrDefault(
             shared => Find(shared.TaskId) is { } owner && InPlaceStepper.IsDown(owner.View.Task));
@@ -183,17 +183,6 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private static bool SharesNetwork(Assignment task, TaskId owner) =>
         RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == owner && source.Dependency.Network);
-
-    /// <summary>
-    /// The managers do not wait for a task that they know as ended. Its container may run nevertheless, after
-    /// <c>docker restart</c> or when the node was given up, and is being stopped.
-    /// </summary>
-    private bool HasStrayPredecessor(Assignment task) => WritableMounts.NeedSingleWriter(task.Template, null)
-        && All().Select(runner => runner.View).Any(other =>
-            other.Seen.AnyRuns
-            && (other.Task.Dropped || other.Task.Status.State.IsTerminal())
-            && other.Task.Assignment.Namespace == task.Namespace
-            && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
 
     private void Remove(TaskRunner runner)
     {

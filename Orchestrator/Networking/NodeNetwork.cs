@@ -151,13 +151,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
     {
-        var work = _work ?? throw new NetworkException("the networks of this host are not ready yet");
+        var connector = _work?.Connector ?? await FindConnectorAsync(ct);
         ImmutableArray<Attachment> joins =
         [
             .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
                 ?? throw new NetworkException($"'{text}' is not a valid network attachment")),
         ];
-        await work.Connector.JoinAsync(task, pid, joins, ct);
+        await connector.JoinAsync(task, pid, joins, ct);
         RoutedTask? routed;
         lock (_gate)
             routed = _wishes.View.Tasks.GetValueOrDefault(task.Value);
@@ -250,6 +250,15 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _work?.Dispose();
         _working.Dispose();
         _keeping.Dispose();
+    }
+
+    /// <summary>A task may resume before any manager has reached this daemon. The router outlives a daemon.</summary>
+    private async Task<Connector> FindConnectorAsync(CancellationToken ct)
+    {
+        var router = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
+        return File.Exists(router.Path)
+            ? new Connector(_programs, router.Path, Environment.ProcessId)
+            : throw new NetworkException("the networks of this host are not ready yet");
     }
 
     private async Task CarryAsync(CancellationToken ct)
