@@ -326,6 +326,15 @@ public sealed class VolumeMoveTests
     }
 
     [Test]
+    public void The_volumes_of_a_removed_service_move_together()
+    {
+        Cluster.Remove(Cluster.CreateOnA("db", Named("data"), spec => Mounting(spec, Named("data"), Named("wal"))));
+        _moves.Start("data", "b");
+        _moves.Run();
+        Assert.That(Cluster.Copies, Is.EqualTo(["data a stale", "data b", "wal a stale", "wal b"]));
+    }
+
+    [Test]
     public void A_drain_respects_max_unavailable()
     {
         var etcd = Cluster.Create("etcd", Named("data-{{.Task.Slot}}"), replicas: 3,

@@ -32,6 +32,8 @@ internal sealed class MoveGroup
         (_state, _view, _now, _copies) = (state.Unscoped, new(state), now, [.. copies]);
         var draft = new VolumeDraft(_state, now);
         for (var at = 0; at < _copies.Count; at++)
+        {
+            _copies.AddRange(PartnersInRemovedServices(_copies[at]));
             foreach (var task in UsersOf(_copies[at]))
             {
                 if (_state.Service(task.ServiceId) is not { } service)
@@ -48,6 +50,7 @@ internal sealed class MoveGroup
                         && !_copies.Exists(copy => copy.Name == other.Name))
                         _copies.Add(other);
             }
+        }
     }
 
     public IReadOnlyList<Volume> Copies => _copies;
@@ -132,6 +135,22 @@ internal sealed class MoveGroup
         && !_state.TasksOf(successor.ServiceId).Values.Any(
             task => task.Slot == successor.Slot && task.Desired <= TaskState.Complete);
 
+    /// <summary>A removed service may be deployed again, and each slot then needs its volumes on one node.</summary>
+    private Volume[] PartnersInRemovedServices(Volume copy)
+    {
+        var slots = copy.Slots.RemoveAll(slot => ServiceOf(copy, slot) is not null);
+        if (slots.IsEmpty)
+            return [];
+        return
+        [
+            .. _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
+                && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)),
+        ];
+    }
+
+    private Service? ServiceOf(Volume copy, string slot) =>
+        _state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]);
+
     private IEnumerable<ServiceTask> RunningTasks() =>
         _copies.SelectMany(copy => VolumeHolds.UsersOf(_state, copy)).DistinctBy(task => task.Id);
 
@@ -141,7 +160,7 @@ internal sealed class MoveGroup
         .Concat(
             from slot in copy.Slots
             let dot = slot.LastIndexOf('.')
-            let service = _state.In(copy.Namespace).ServiceNamed(slot[..dot])
+            let service = ServiceOf(copy, slot)
             where service is { Spec.Mode.IsPerNode: false }
             let task = SuccessorIn(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
             where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
