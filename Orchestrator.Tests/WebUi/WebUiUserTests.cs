@@ -100,6 +100,13 @@ public sealed class WebUiUserTests
         Assert.That((string?)revisions.Json[0]!["MadeBy"], Is.EqualTo("dev"));
     }
 
+    [Test]
+    public async Task A_suggested_command_names_the_selected_namespace()
+    {
+        var (_, error) = await RunAsync("/ns/blue/run", "service rm missing");
+        Assert.That(error, Does.Contain("swarmnet --namespace blue service ls"));
+    }
+
     [TestCase("/run", "node update --availability drain manager1", "dev lacks the permission \"update node\"")]
     [TestCase("/run", "user ls", "dev lacks the permission \"read user\"")]
     [TestCase("/ns/green/run", "network create front", "dev lacks the permission \"create network\" in namespace green")]
