@@ -111,6 +111,7 @@ internal static class SchedulingEvents
             || node.IsDown != old.IsDown)
             happened |= WakeEvents.NodeNetworks;
         if (node.Status.State != old.Status.State || node.Spec.Availability != old.Spec.Availability
+            || says.Volumes?.IsFromBackup != said.Volumes?.IsFromBackup
             || !(says.Volumes?.Volumes ?? []).SequenceEqual(said.Volumes?.Volumes ?? []))
             happened |= WakeEvents.Volumes;
         return happened;

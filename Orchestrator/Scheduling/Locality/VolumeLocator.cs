@@ -8,6 +8,7 @@ namespace Orchestrator.Scheduling.Locality;
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeDraft _draft = new(state, now);
+    private readonly PendingReports _reports = new(state, now);
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastRuns = [];
 
     private VolumeSharing Sharing => field ??= new(state);
@@ -95,13 +96,17 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             || (VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task)));
     }
 
-    /// <summary>A location that allows no node; null unless the task could be placed on a copy under a hold.</summary>
+    /// <summary>A location that allows no node; null unless the task waits for a hold or for a node's report.</summary>
     public DataLocation? HoldOf(ServiceTask task)
     {
-        foreach (var mount in VolumeMounts.Of(state, task))
+        var mounts = VolumeMounts.Of(state, task);
+        foreach (var mount in mounts)
             foreach (var copy in _draft.CopiesOf(mount.Name))
                 if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
                     return new([new(copy.Name, []) { Hold = VolumeHolds.TextOf(copy) }], []);
+        foreach (var mount in mounts)
+            if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name) is { } reason)
+                return new([new(mount.Name, []) { Hold = reason }], []);
         return null;
 
         bool MayUse(Volume copy) => task.OnlyNode is { } only ? only == copy.NodeId

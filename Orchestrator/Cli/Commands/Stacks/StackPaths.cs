@@ -83,7 +83,8 @@ internal static class StackPaths
         foreach (var node in elsewhere.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
             run.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");
-        return steps.NewFolders.RemoveAll(folder => elsewhere.Exists(path => path.Source == Normalize(folder)));
+        return steps.NewFolders.RemoveAll(
+            folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
     }
 
     /// <summary>The bound path of this name; for a new name, a nested one, or another of the same service.</summary>
