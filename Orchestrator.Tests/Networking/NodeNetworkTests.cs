@@ -201,6 +201,17 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
+    public async Task A_restarted_daemon_attaches_a_prepared_task_without_a_manager()
+    {
+        await using var lab = await RouterLab.CreateAsync(hosts: 1);
+        lab.AddNetwork(1, "ingress", isIngress: true);
+        lab.AddService("web", "ingress", Web);
+        lab.RestartsBeforeJoin = true;
+        await lab.StartAsync(1, "web", "ingress");
+        Assert.That(await RouterLab.AskAsync(lab.ClientSpace, lab.Hosts[0].Address, 8080), Does.StartWith("web.11"));
+    }
+
+    [Test]
     public async Task A_redirected_connection_outlives_the_task_that_it_was_sent_to([Values] bool restarts)
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);

@@ -49,6 +49,9 @@ internal sealed class RouterLab : IAsyncDisposable
     /// <summary>A shell command that runs in each new task's namespace before the task joins its networks.</summary>
     internal string? TaskSetup { get; set; }
 
+    /// <summary>A new daemon, which no manager has reached, attaches the next tasks.</summary>
+    internal bool RestartsBeforeJoin { get; set; }
+
     internal static async Task<RouterLab> CreateAsync(int hosts)
     {
         if (!Environment.IsPrivilegedProcess)
@@ -176,6 +179,8 @@ internal sealed class RouterLab : IAsyncDisposable
                     Network = Networks[address.Network.Value], Address = address.Address, Address6 = address.Address6,
                 }),
             ], null), CancellationToken.None);
+        if (RestartsBeforeJoin)
+            await RestartAsync(Hosts[host - 1], static settings => settings);
         await Hosts[host - 1].Network.JoinAsync(id, task.Process.Id, ready.Attachments, CancellationToken.None);
         task.Serve();
         return task;

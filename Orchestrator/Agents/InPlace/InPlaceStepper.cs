@@ -45,10 +45,15 @@ internal static class InPlaceStepper
     public static bool IsDown(TaskRecord task) =>
         !task.Status.State.IsTerminal() && (IsSuspended(task) || task.RestartAt is not null);
 
-    /// <summary>The managers believe the task to be stopped for this volume, but it may have written to it.</summary>
+    /// <summary>The task's latest suspension is over, so it may write to the volume.</summary>
     public static bool HasResumed(TaskRecord task, string engineName) =>
-        task.Assignment.Suspension is { } wanted && wanted.Volumes.Contains(engineName)
-        && wanted.PhaseIn(task.Status) == SuspensionPhase.Resumed && !task.Status.State.IsTerminal();
+        task.Status.Suspension?.Phase == SuspensionPhase.Resumed && !task.Status.State.IsTerminal()
+        && VolumesOf(task.Assignment).Contains(engineName);
+
+    /// <summary>Also after a suspension is withdrawn, because a former leader's stream may still be open.</summary>
+    /// <returns>names in the engine</returns>
+    public static IEnumerable<string> VolumesOf(Assignment task) =>
+        task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
 
     /// <summary>Probe results of the previous run no longer count.</summary>
     public static TaskRecord Restarted(TaskRecord task) => task with

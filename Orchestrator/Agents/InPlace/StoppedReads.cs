@@ -38,9 +38,7 @@ internal sealed class StoppedReads(Func<ImmutableArray<TaskRecord>> tasks)
     /// <summary>Cancels the reads of the task's volumes, and waits for their end.</summary>
     public async Task EndAsync(Assignment task, CancellationToken ct)
     {
-        // The managers may have withdrawn the suspension while a former leader's stream is still open.
-        var volumes = task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
-        var reads = _reads.Keys.Where(read => volumes.Contains(read.Volume)).ToArray();
+        var reads = _reads.Keys.Where(read => InPlaceStepper.VolumesOf(task).Contains(read.Volume)).ToArray();
         foreach (var read in reads)
             read.MustEnd.TrySetResult();
         await Task.WhenAll(reads.Select(read => read.Ended.Task)).WaitAsync(ct);
