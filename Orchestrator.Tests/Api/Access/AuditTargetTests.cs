@@ -14,7 +14,6 @@ using static Orchestrator.Tests.Builders.TestUsers;
 
 namespace Orchestrator.Tests.Api.Access;
 
-[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class AuditTargetTests
 {
     /// <summary>These routes act on the whole cluster or host, which their action says.</summary>
