@@ -114,6 +114,14 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    public void A_recorded_copy_keeps_its_slots_without_its_service()
+    {
+        Restore(_emptyBackup);
+        Connect("a");
+        Assert.That(Current.Slots, Is.EqualTo(["db.1"]));
+    }
+
+    [Test]
     public void The_restored_manager_finds_its_own_copies_under_its_new_node_id()
     {
         SwitchTo("a");

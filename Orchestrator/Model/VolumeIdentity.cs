@@ -25,7 +25,7 @@ public sealed record VolumeIdentity
 
     [Key(5)] public bool IsPerNode { get; init; }
 
-    /// <summary>Only of a per-node copy, because a bound copy has the data of all slots.</summary>
+    /// <inheritdoc cref="Volume.Slots"/>
     [Key(6)] public ImmutableArray<string> Slots { get; init; } = [];
 
     /// <summary>A manager's signature of the other fields.</summary>
@@ -37,8 +37,7 @@ public sealed record VolumeIdentity
     public static VolumeIdentity Of(Volume copy) => new()
     {
         Id = copy.Id, Name = copy.Name, Origin = copy.Origin, Generation = copy.Generation, IsStale = copy.IsStale,
-        IsPerNode = copy.IsPerNode, Slots = copy.IsPerNode ? [.. copy.Slots.Take(MaxSlots)] : [],
-        IsIncomplete = copy.IsIncomplete,
+        IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)], IsIncomplete = copy.IsIncomplete,
     };
 
     /// <summary>Managers that were restored from a backup must not overwrite a later identity.</summary>
