@@ -163,6 +163,14 @@ public sealed record TaskRecord
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Members.Any(member => member.ContainerId == id));
 
+    /// <summary>
+    /// Whether to send the status again after an assignment. Within a session that is needed in two cases: a restored
+    /// cluster assigns a task that has run here already, and older managers have dropped its image volumes.
+    /// </summary>
+    public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !IsKnownAs(known)
+        && (isCompleteSet || !Status.ImageVolumes.IsEmpty
+            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned));
+
     /// <summary>Whoever knows that status would learn nothing from this task's.</summary>
     public bool IsKnownAs(TaskStatus known) =>
         Status.State < known.State

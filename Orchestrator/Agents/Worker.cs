@@ -69,8 +69,7 @@ internal sealed partial class Worker : IDisposable
         foreach (var wanted in set.Put)
         {
             var task = _runners.Assign(wanted);
-            // The managers drop the image volumes from a status until all of them are upgraded.
-            if ((set.Complete || !task.Status.ImageVolumes.IsEmpty) && !task.IsKnownAs(wanted.Known))
+            if (task.NeedsReport(wanted.Known, set.Complete))
                 _outbox.Put(task.TaskId, task.Status);
         }
         foreach (var task in set.Complete ? NotIn(set) : set.Removed)
