@@ -121,6 +121,18 @@ internal sealed class BackupSetTests
     }
 
     [Test]
+    public void A_volume_that_is_created_during_a_backup_joins_it([Values] bool isAfterTheStop)
+    {
+        _rig.Cluster.Plane.Apply(Change.Update(_rig.Active[1] with { IsCreated = false }));
+        _rig.Observe = () =>
+        {
+            if (!isAfterTheStop || _rig.Runs[0].StoppedAt is not null)
+                _rig.Cluster.Plane.Apply(Change.Update(_rig.Active[1] with { IsCreated = true }));
+        };
+        Assert.That((Save("1").Phase, _rig.Saved("data"), _rig.Saved("wal")), Is.EqualTo((BackupPhase.Succeeded, "1", "1")));
+    }
+
+    [Test]
     public void A_backup_fails_if_the_node_starts_the_task_between_two_snapshots()
     {
         _rig.Observe = () =>

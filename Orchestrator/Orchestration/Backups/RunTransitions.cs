@@ -81,7 +81,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             return BeginStop(active);
         if (!run.IsRestore)
             return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
-                ? Enter(BackupPhase.Saving, Members)
+                ? Regroup() ?? Enter(BackupPhase.Saving, Members)
                 : [];
         // A task on a lost node can only write to the copy that becomes stale.
         var reachable = Array.FindAll(active, IsReachable);
@@ -158,11 +158,24 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             state, _draft, active, hold, run.IsRestore ? StopPurpose.Restore : StopPurpose.VolumeCopy, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
-        return
+        return Regroup() ??
         [
             .. Members.Select(member => Change.Update(member with { StoppedAt = now, Waiting = "" })),
             .. _draft.Changes, .. stop.Changes,
         ];
+    }
+
+    /// <summary>Queues the backups again if the tasks have gained a volume since the admission.</summary>
+    /// <returns>null if the group is complete</returns>
+    private ImmutableArray<Change>? Regroup()
+    {
+        if (run.IsRestore || state.Level < Formats.DataSafety)
+            return null;
+        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveOf(run)[0]);
+        return siblings.Except(Members.Select(member => member.Volume)).Any()
+            ? Release(
+                BackupPhase.Queued, Members.Select(one => one with { Group = "", StoppedAt = null, Warning = "" }))
+            : null;
     }
 
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
