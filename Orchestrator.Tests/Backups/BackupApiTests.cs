@@ -104,6 +104,29 @@ internal sealed class BackupApiTests
             _host.State.Volumes.Values.Single()).Id;
     }
 
+    [TestCase("{}", true)]
+    [TestCase("""{"From":"data"}""", false)]
+    public async Task A_restore_names_the_volumes_that_it_may_include_and_checks_their_tasks(string request, bool warns)
+    {
+        const string wal = """{"Type":"volume","Source":"wal","Target":"/wal"}""";
+        await _host.CreateAsync(PrivilegeRig.Spec("db", $"{Mounts},{wal}]"));
+        var archiver = await _host.CreateAsync(
+            PrivilegeRig.Spec("archiver", $$""" "Mounts":[{{wal}},{"Type":"bind","Source":"/srv","Target":"/srv"}]"""));
+        await _host.AddTaskAsync(archiver, 1, TaskState.Running, FakeNode.Id.Value);
+        await _host.ApplyAsync(Change.Create(new Volume { Id = "2", Name = "wal", EngineName = "wal", NodeId = FakeNode.Id }));
+        var node = _host.State.Node(FakeNode.Id)!;
+        await _host.ApplyAsync(Change.Update(node with
+        {
+            Description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.VolumeTransfers },
+        }));
+        Expect(200, await _deployer.PostAsync(Data, Policy()));
+
+        var response = Expect(200, await _deployer.PostAsync($"{Data}/restore", request));
+
+        Assert.That(response.Body.Contains("are restored too: wal", StringComparison.Ordinal), Is.EqualTo(warns));
+        Assert.That(_host.State.All(StoredKinds.BackupRuns).Values.Single().ForbiddenVolumes, Is.EqualTo(new[] { "wal" }));
+    }
+
     [Test]
     public async Task A_secret_is_in_use_while_a_policy_names_it()
     {

@@ -139,7 +139,8 @@ internal sealed class BackupEndpoints(ApiContext context)
         BackupRun run = null!;
         await manager.UntilAcceptedAsync(
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
-        await RespondAsync(http, manager.State, [run], []);
+        var latest = manager.State;
+        await RespondAsync(http, latest, [run], RestoreRequest.WarningsOf(latest, run));
     }
 
     private async Task ListSnapshotsAsync(HttpContext http)

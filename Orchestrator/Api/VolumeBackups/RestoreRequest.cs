@@ -63,6 +63,16 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         return run;
     }
 
+    /// <summary>A client that does not wait for the run must still learn that other volumes may be replaced.</summary>
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
+    {
+        if (run.IsAlone || !run.Settings.Command.IsEmpty || state.Level < Formats.DataSafety)
+            return [];
+        var siblings = new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true);
+        return siblings.Count == 0 ? []
+            : [$"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}"];
+    }
+
     /// <summary>The volume's tasks may execute what the snapshot holds.</summary>
     private void RequireAccess(string volume)
     {
