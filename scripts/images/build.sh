@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
 # Builds stand-ins for the public images that the samples name, from unpacked Debian packages. Each image has busybox,
 # the application and its libraries, and follows the public image's conventions as far as the samples use them.
-# Called by scripts/lab-cache.
+# WordPress and MariaDB are for the operations test. Called by scripts/lab-cache.
 #
-#   build.sh ROOT ARCHIVE     ROOT holds the packages' files; ARCHIVE is written for `docker load`
+#   build.sh ROOT RESULT     ROOT holds the packages' files; the directory RESULT gets the archives for `docker load`
 set -euo pipefail
 shopt -s inherit_errexit
-root=$1 archive=$2 here=$(dirname "$0")
+root=$1 result=$2 here=$(dirname "$0")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-files=$work/files manifest=()
-mkdir "$work/archive"
+files=$work/files
+declare -A layers # by image name
+mkdir "$work/archive" "$result"
 ln -sfn usr/lib "$root/lib"
 ln -sfn usr/lib64 "$root/lib64"
 
@@ -46,7 +47,18 @@ end_image() { # end_image NAME CONFIG: CONFIG is the image's "config" object
   mv "$work/layer" "$work/archive/$sum.tar"
   printf '{"architecture":"%s","os":"linux","rootfs":{"type":"layers","diff_ids":["sha256:%s"]},"config":%s}' \
     "$(dpkg --print-architecture)" "$sum" "$2" >"$work/archive/$sum.json"
-  manifest+=("{\"Config\":\"$sum.json\",\"RepoTags\":[\"$1\"],\"Layers\":[\"$sum.tar\"]}")
+  layers[$1]=$sum
+}
+
+write_archive() { # write_archive FILE IMAGE ...
+  local image sum manifest=() members=()
+  for image in "${@:2}"; do
+    sum=${layers[$image]}
+    manifest+=("{\"Config\":\"$sum.json\",\"RepoTags\":[\"$image\"],\"Layers\":[\"$sum.tar\"]}")
+    members+=("$sum.json" "$sum.tar")
+  done
+  (IFS=,; echo "[${manifest[*]}]") >"$work/archive/manifest.json"
+  tar -C "$work/archive" -cf "$result/$1" manifest.json "${members[@]}"
 }
 
 begin_image postgres 999
@@ -80,5 +92,24 @@ CONF
 echo 'server { listen 80; return 200 "Welcome to nginx!"; }' >"$files/etc/nginx/conf.d/default.conf"
 end_image nginx:1.26 '{"Cmd":["nginx","-g","daemon off;"],"StopSignal":"SIGQUIT","ExposedPorts":{"80/tcp":{}}}'
 
-(IFS=,; echo "[${manifest[*]}]") >"$work/archive/manifest.json"
-tar -C "$work/archive" -cf "$archive" .
+begin_image mysql 999
+add_programs /usr/sbin/mariadbd /usr/bin/mariadb-admin
+add /usr/share/mariadb/{english,charsets,mariadb_system_tables.sql,mariadb_system_tables_data.sql}
+install "$here/mariadb-entrypoint.sh" "$files/usr/local/bin/docker-entrypoint.sh"
+install -d -o 999 -g 999 "$files"/{var/lib/mysql,var/lib/mysql-redo,run/mysqld}
+printf '[server]\ndatadir=/var/lib/mysql\n' >"$files/etc/my.cnf"
+end_image lab/mariadb:11 '{"Entrypoint":["docker-entrypoint.sh"],"User":"mysql","Volumes":{"/var/lib/mysql":{}}}'
+
+begin_image www-data 33
+add_programs /usr/bin/php8.4 /usr/lib/php/20240924/{opcache,mysqlnd,mysqli,ctype}.so
+add /usr/share/zoneinfo/UTC
+mkdir -p "$files"/{etc/php/8.4/cli,var/www/html}
+printf '%s\n' zend_extension=opcache extension={mysqlnd,mysqli,ctype} display_errors=0 log_errors=1 \
+  error_log=/dev/stderr opcache.optimization_level=0 >"$files/etc/php/8.4/cli/php.ini"
+# No test uses a browser, whose files are most of the package.
+tar -C "$root/usr/share/wordpress" -c --exclude={'*.js','*.css',images} . | tar -C "$files/var/www/html" -x
+cp "$here/wp-config.php" "$files/var/www/html"
+end_image lab/wordpress:6 '{"Cmd":["php8.4","-q","-S","0.0.0.0:80"],"WorkingDir":"/var/www/html","StopSignal":"SIGINT"}'
+
+write_archive images.tar postgres:17 quay.io/coreos/etcd:v3.5.16 nginx:1.26
+write_archive blog.tar lab/wordpress:6 lab/mariadb:11 quay.io/coreos/etcd:v3.5.16 nginx:1.26

@@ -1,0 +1,102 @@
+using System.Text.RegularExpressions;
+
+namespace Orchestrator.Tests.Integration.Operations;
+
+/// <summary>Deploys the applications, plays rounds while clients write, and checks the data after each.</summary>
+internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
+{
+    /// <summary>More than one, because a busy machine also causes elections and missed heartbeats.</summary>
+    private const int AttemptsAlone = 3;
+
+    private readonly SiteBackups _backups = new(site, blog, etcd);
+    private readonly EngineWatch _watch = new(site);
+
+    public async Task RunAsync(IEnumerable<Round> rounds)
+    {
+        await DeployAsync();
+        using var end = new CancellationTokenSource();
+        var writers = Task.WhenAll(
+            blog.Ledger.WriteAsync(blog.WriteAsync, end.Token), etcd.Ledger.WriteAsync(etcd.WriteAsync, end.Token));
+        try
+        {
+            await VerifyAsync();
+            await PerformAloneAsync(new Operation(OperationKind.BackUpDatabase, TimeSpan.Zero, 0));
+            foreach (var round in rounds)
+                await PlayAsync(round);
+            site.Transcript.Add("--- restoring the remaining backups");
+            await _backups.VerifyAllAsync();
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await writers;
+        }
+    }
+
+    private async Task DeployAsync()
+    {
+        var root = Programs.RepositoryRoot;
+        var images = (await Programs.RunAsync($"{root}/scripts/lab-cache", "blog")).Succeeded();
+        _watch.Start();
+        await site.StartAsync();
+        await site.EnsureAsync($"swarmnet image push -q --input '{images}'");
+        await site.EnsureAsync($"cp '{root}'/Orchestrator.Tests/Testdata/operations/* . "
+            + $"&& cp '{root}/samples/etcd/compose.yaml' kv.yaml && date +%N >password && date +%N >salt");
+        await Task.WhenAll(blog.InstallAsync(), site.EnsureAsync(Etcd.Deploy(0)));
+        await _backups.SetPoliciesAsync();
+    }
+
+    /// <summary>An operation may fail beside the others and the fault, but must then succeed alone.</summary>
+    private async Task PlayAsync(Round round)
+    {
+        site.Transcript.Add(
+            $"--- {string.Join(", ", round.Operations.Select(one => one.Kind))}; fault: {round.Fault.Kind}");
+        var faults = new HostFaults(site, _watch);
+        var administrator = new Administrator(site, _backups, Site.ManagerOtherThan(round.Fault.Host));
+        await faults.PrepareAsync(round.Fault);
+        var outcomes = Task.WhenAll(round.Operations.Select(async operation =>
+        {
+            await Task.Delay(operation.Delay, TimeProvider.System);
+            return await administrator.PerformAsync(operation);
+        }));
+        await Task.WhenAll(outcomes, faults.InjectAsync(round.Fault));
+        await SettleAsync();
+        foreach (var (operation, succeeded) in round.Operations.Zip(await outcomes))
+            if (!succeeded)
+                await PerformAloneAsync(operation);
+        await VerifyAsync();
+    }
+
+    private async Task PerformAloneAsync(Operation operation)
+    {
+        for (var attempt = 1; attempt <= AttemptsAlone; attempt++)
+        {
+            site.Transcript.Add($"--- {operation.Kind} alone, attempt {attempt}");
+            var succeeded = await new Administrator(site, _backups, Site.ProjectHost).PerformAsync(operation);
+            await SettleAsync();
+            if (succeeded)
+                return;
+        }
+        throw new AssertionException($"{operation.Kind} failed {AttemptsAlone} times in a healthy cluster");
+    }
+
+    /// <summary>The cluster must finish all operations and run all replicas without help.</summary>
+    private async Task SettleAsync()
+    {
+        await site.WaitForNodesAsync();
+        await _backups.WaitUntilIdleAsync();
+        await site.WaitAsync(
+            "swarmnet volume ls --format '{{.Name}} {{.State}}'", copies => !copies.Any(copy => copy.Contains('(')));
+        await site.WaitAsync($"swarmnet service inspect {Etcd.Service} blog_db blog_wordpress blog_proxy"
+            + " --format '{{.Spec.Name}} {{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}'",
+            services => !services.Any(service => Regex.IsMatch(service, "updating|rollback_started")));
+        await site.WaitAsync("swarmnet service ls --format '{{.Name}} {{.Replicas}}'",
+            services => services.All(service => Regex.IsMatch(service, @" (\d)/\1")));
+    }
+
+    private async Task VerifyAsync()
+    {
+        _watch.VerifyBudgets();
+        await Task.WhenAll(blog.VerifyAsync(), etcd.VerifyAsync());
+    }
+}
