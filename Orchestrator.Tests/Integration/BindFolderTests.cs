@@ -40,6 +40,10 @@ internal sealed class BindFolderTests
         Assert.That(await DeployAsync(second), Does.Contain($"{first}/pg"));
         Assert.That($"{second}/pg", Does.Not.Exist);
 
+        await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{second}/pg").FullName}/.gitkeep", "");
+        Assert.That(await DeployAsync(second), Does.Contain($"{first}/pg"));
+
+        Directory.Delete($"{second}/pg", recursive: true);
         Directory.Move($"{first}/pg", $"{second}/pg");
         Assert.That(await DeployAsync(second), Does.Contain($"{second}/pg"));
 

@@ -30,9 +30,8 @@ internal static class StackPaths
             if (kept == Normalize(source))
                 continue;
             // On the node itself, the user can see both folders, and may have moved the project.
-            var exists = run.Context.PathExists;
-            if (old.Local && IsLocal(run, plan.Folder)
-                && (exists(source) || exists(Resolve(old.Name, name, source)) || !exists(old.Source)))
+            if (old.Local && IsLocal(run, plan.Folder) && (!run.Context.PathExists(old.Source)
+                || HasData(run, source) || HasData(run, Resolve(old.Name, name, source))))
             {
                 if (old.Writable && old.Name == name)
                     run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
@@ -103,6 +102,21 @@ internal static class StackPaths
     /// <summary>The absolute form of a name, in the checkout where another name has this source.</summary>
     private static string Resolve(string name, string otherName, string otherSource) =>
         Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
+
+    /// <summary>A fresh checkout may have the folder, with only the files that keep it in version control.</summary>
+    private static bool HasData(Invocation run, string path)
+    {
+        try
+        {
+            return run.Context.ListFolder(path) is { } names
+                ? names.Any(name => name is not (".gitkeep" or ".gitignore" or ".keep"))
+                : run.Context.PathExists(path);
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or IOException)
+        {
+            return true; // a database makes its folder private
+        }
+    }
 
     /// <summary>The web UI also uses the socket, but sees no files.</summary>
     private static bool IsLocal(Invocation run, string folder) =>
