@@ -55,7 +55,7 @@ lane() { # lane NAME CONDITION...: a part of the full name, or TestCategory=CATE
   done
   filters[$1]="(${any:1})$before"
 }
-lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests
+lane alone OverlayLossTests LoadedClusterTests SilenceTests TutorialTests Operations.OperationsTests
 lane engines Integration.{,DockerRuntime,DockerStreams,DockerNetworks}LabTests
 # The next four run at once, and are filled to take about equally long.
 lane upgrades Integration.{ReleasedData,Upgrade,VolumeUpgrade,NetworkUpgrade,ProductionUpgrade,Recovery}Tests \

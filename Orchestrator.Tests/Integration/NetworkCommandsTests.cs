@@ -1,3 +1,5 @@
+using Orchestrator.Tests.Builders;
+
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>
@@ -57,7 +59,10 @@ internal sealed class NetworkCommandsTests(Client client)
         await OkAsync("network", "create", "--driver", "overlay", "back");
         await OkAsync("service", "create", "-d", "--name", "web", "--network", "name=front,alias=www", "nginx");
         await OkAsync("service", "update", "-d", "--network-rm", "front", "--network-add", "back", "--publish-add", "8080:80", "web");
-        Assert.That(await OkAsync("network", "prune", "-f"), Is.EqualTo("Deleted Networks:\nfront"));
+        Assert.That(await OkAsync("network", "prune", "-f"), Is.Empty, "the unfinished update may fall back to it");
+        await OkAsync("service", "scale", "-d", "web=0");
+        await Eventually.Get(
+            "the old network pruned", () => OkAsync("network", "prune", "-f"), output => output == "Deleted Networks:\nfront");
         Assert.That(await OkAsync("service", "inspect", "--format", "{{(index .Endpoint.Ports 0).PublishedPort}}", "web"),
             Is.EqualTo("8080"));
         var taken = await _daemon.RunAsync(client, "service", "create", "-d", "--name", "api", "-p", "8080:1", "nginx");
