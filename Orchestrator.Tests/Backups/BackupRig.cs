@@ -9,6 +9,9 @@ namespace Orchestrator.Tests.Backups;
 /// <summary>The backup planners on a <see cref="VolumeCluster"/>, with volumes and repositories in memory.</summary>
 internal sealed class BackupRig
 {
+    /// <summary>The content of a volume whose files were deleted.</summary>
+    public const string NoFiles = "nothing";
+
     private readonly Dictionary<string, string> _data = [];
     private int _saved;
 
@@ -54,6 +57,8 @@ internal sealed class BackupRig
     }
 
     public void Write(string data) => Array.ForEach(Active, copy => _data[copy.Id] = data);
+
+    public void DeleteFiles(string volume) => _data[Active.Single(copy => copy.Name == volume).Id] = NoFiles;
 
     public void SetPolicy(string volume, int keepLast = 0, string location = "/backups", BackupConsistency consistency = default) =>
         Cluster.Plane.Apply(Change.Create(new BackupPolicy
@@ -142,6 +147,8 @@ internal sealed class BackupRig
                 return new() { Snapshots = [.. own.Select(one => one.Snapshot).Where(one => one.Id.StartsWith(request.Snapshot, StringComparison.Ordinal))] };
             case ResticOperation.BackUpStopped or ResticOperation.BackUpLive or ResticOperation.BackUpStream:
                 var snapshot = new ResticSnapshot { Id = $"{++_saved:x8}".PadRight(64, 'f'), Time = Now, Tags = request.Tags };
+                if (_data.GetValueOrDefault(plan.Copy.Id) == NoFiles)
+                    snapshot = snapshot with { Tags = snapshot.Tags.Add("empty") };
                 Snapshots.Add(new(location, request.Host, snapshot, _data.GetValueOrDefault(plan.Copy.Id, "empty")));
                 return new() { Snapshot = snapshot.Id[..8] };
             case ResticOperation.RestoreFiles or ResticOperation.RestoreStream:

@@ -72,6 +72,19 @@ internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeR
     }
 
     [Test]
+    public async Task The_snapshot_of_a_volume_without_files_is_tagged()
+    {
+        await MustAsync(Prepare);
+        Directory.CreateDirectory($"{DataOf("data")}/folder");
+        File.Move($"{DataOf("data")}/file", $"{DataOf("data")}/folder/.hidden");
+        await MustAsync(BackUpStopped);
+        File.Delete($"{DataOf("data")}/folder/.hidden");
+        await MustAsync(BackUpStopped);
+        var snapshots = (await MustAsync(ResticOperation.List)).Snapshots;
+        Assert.That(snapshots.Select(one => one.Tags.Contains("empty")), Is.EqualTo([false, true]));
+    }
+
+    [Test]
     public async Task A_failed_dump_and_a_wrong_password_change_nothing()
     {
         await MustAsync(Prepare);

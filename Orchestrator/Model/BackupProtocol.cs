@@ -155,6 +155,9 @@ public sealed record ResticSnapshot
     /// <summary>Every snapshot of swarmnet has it.</summary>
     public const string Tag = "swarmnet";
 
+    /// <summary>The node adds it if the volume has nothing but directories.</summary>
+    public const string EmptyTag = "empty";
+
     [Key(0)] public required string Id { get; init; }
 
     [Key(1)] public DateTimeOffset Time { get; init; }

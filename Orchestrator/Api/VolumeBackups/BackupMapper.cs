@@ -94,7 +94,7 @@ internal static class BackupMapper
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
         OtherCluster = SnapshotNames.OtherClusterOf(snapshot, cluster),
-        Replaced = lineage.IsReplaced(snapshot),
+        Replaced = lineage.IsReplaced(snapshot) || lineage.IsEmptied(snapshot),
         Together = SnapshotNames.SetOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
     };
 }

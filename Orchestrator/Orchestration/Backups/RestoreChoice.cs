@@ -15,6 +15,8 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
     public BackupRun[] Decide()
     {
         var snapshot = run.Snapshot.Length > 0 ? Named() : Default();
+        if (run.Snapshot.Length == 0)
+            RequireClearChoice(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
         if (isDump == run.Settings.Command.IsEmpty)
             throw BackupRunException.Conflict($"snapshot {snapshot.Id[..8]} " + (isDump
@@ -50,6 +52,20 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
             ? $"the repository has no good snapshot of volume {run.Source}: the newest "
                 + $"{history.FlawOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
             : $"the repository has no snapshot of volume {run.Source}");
+
+    /// <summary>A spool may be empty by design. Skipping its set would discard the other volumes' newer data.</summary>
+    private void RequireClearChoice(ResticSnapshot chosen)
+    {
+        foreach (var newer in history.SnapshotsOf(run.Source).Reverse().TakeWhile(one => one.Id != chosen.Id))
+        {
+            var emptied = history.EmptiedIn(run.Source, newer);
+            if (emptied.Length > 0 && emptied.Length <= SnapshotNames.PartnersOf(newer).Count())
+                throw BackupRunException.Conflict(
+                    $"volume {emptied[0]} was empty in a recent backup, unlike the volumes saved with it. Add "
+                    + $"--snapshot {newer.Id[..8]} to restore that backup, or --snapshot {chosen.Id[..8]} for the "
+                    + "last one in which it had files");
+        }
+    }
 
     private BackupRun RunOf(string volume, ResticSnapshot chosen)
     {

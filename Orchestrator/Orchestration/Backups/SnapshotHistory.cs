@@ -65,8 +65,17 @@ internal sealed class SnapshotHistory
             if (_lineages[partner].IsReplaced(match))
                 return $"was taken after volume {partner} was replaced";
         }
-        return null;
+        return EmptiedIn(volume, snapshot) is [var emptied, ..]
+            ? $"was taken after volume {emptied} was emptied"
+            : null;
     }
+
+    /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
+    public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
+    [
+        .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
+            (name == volume ? snapshot : Match(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
+    ];
 
     /// <returns>the newest good snapshot, preferably of this cluster; null if there is none</returns>
     public ResticSnapshot? DefaultOf(string volume) =>

@@ -16,6 +16,7 @@ internal static class SnapshotNames
     private const string LineagePrefix = "lineage=";
     private const string ReplacesPrefix = "replaces=";
     private const string PartnerPrefix = "with=";
+    private const string AcceptedTag = "accepted";
 
     /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
     private const string SetPrefix = "set=";
@@ -48,6 +49,8 @@ internal static class SnapshotNames
             tags.Add(LineagePrefix + copy.Lineage);
         if (copy is not null && copy.Lineage != run.Lineage)
             tags.Add(ReplacesPrefix + run.Lineage);
+        if (run.AcceptsData)
+            tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
             tags.Add($"{SetPrefix}{run.Group}/{members.Length}");
         return [.. tags, .. members.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
@@ -56,6 +59,10 @@ internal static class SnapshotNames
     /// <summary>The run has saved the snapshot, or restores it. A run may know only a prefix of the id.</summary>
     public static bool IsOf(ResticSnapshot snapshot, BackupRun run) =>
         run.Snapshot.Length > 0 && snapshot.Id.StartsWith(run.Snapshot, StringComparison.Ordinal);
+
+    public static bool IsEmpty(ResticSnapshot snapshot) => snapshot.Tags.Contains(ResticSnapshot.EmptyTag);
+
+    public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
 
     public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();
 

@@ -52,7 +52,9 @@ internal sealed class SnapshotRetention(SnapshotHistory history, Func<string, Ba
         // A replacement may have gained real data before it was replaced in turn.
         var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
+        // Without it, the later empty snapshots would count as emptied again.
+        var acceptance = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         return _kept[volume] =
-            [.. Apply(rules, good).Concat(Apply(rules, all)).Concat(undecided).Select(snapshot => snapshot.Id)];
+            [.. Apply(rules, good).Concat([.. Apply(rules, all), .. undecided, .. acceptance]).Select(one => one.Id)];
     }
 }

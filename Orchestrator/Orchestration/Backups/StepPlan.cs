@@ -133,7 +133,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     {
         if (!_members.All(member => BackupPlanner.MayPrune(state, member)))
             throw BackupRunException.Conflict("a restore is reading the repository");
-        if (!_members.All(member => member.Settings.Retention.KeepsAll))
+        if (_members.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
             foreach (var call in ListMembers(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
@@ -145,8 +145,15 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             var call = new StepCall(member.Settings.Repository, PruneRequest(member, history, retention));
             yield return call;
             FailOn(call.Result, member);
+            if (history.SnapshotsOf(member.Volume).Any(
+                one => SnapshotNames.IsOf(one, member) && history.LineageOf(member.Volume).IsEmptied(one)))
+                Result = Result with { Warning = EmptiedWarning(member) };
         }
     }
+
+    private static string EmptiedWarning(BackupRun member) =>
+        $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one, or accept the empty "
+        + $"volume with swarmnet volume backup --accept {BackupCatalog.Arguments(member.Namespace, member.Volume)}";
 
     private ResticStreamRequest PruneRequest(BackupRun member, SnapshotHistory history, SnapshotRetention retention)
     {

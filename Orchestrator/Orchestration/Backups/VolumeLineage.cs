@@ -17,6 +17,7 @@ internal sealed class VolumeLineage
     private readonly BackupRun[] _succeeded;
     private readonly ImmutableArray<ResticSnapshot> _snapshots;
     private readonly HashSet<string> _replaced;
+    private readonly HashSet<string> _emptied = [];
 
     /// <param name="snapshots">oldest first</param>
     public VolumeLineage(
@@ -36,11 +37,24 @@ internal sealed class VolumeLineage
             .. snapshots.Where(one => SnapshotNames.ReplacedLineageOf(one) is not null).Concat(ReplacedWithoutTags())
                 .Select(one => one.Id),
         ];
+        var hadFiles = false;
+        foreach (var snapshot in snapshots.Where(one => !IsReplaced(one)))
+        {
+            if (!SnapshotNames.IsEmpty(snapshot))
+                hadFiles = true;
+            else if (SnapshotNames.IsAccepted(snapshot))
+                hadFiles = false;
+            else if (hadFiles)
+                _emptied.Add(snapshot.Id);
+        }
     }
 
     private ResticSnapshot? LastAccepted => _snapshots.Where(one => !IsReplaced(one)).OrderBy(IsOwn).LastOrDefault();
 
     public bool IsReplaced(ResticSnapshot snapshot) => _replaced.Contains(snapshot.Id);
+
+    /// <summary>The volume kept its lineage but lost all its files, and no backup has accepted that.</summary>
+    public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
     /// <summary>The lineage that a volume has once the snapshot is restored into it.</summary>
     public string AfterRestoreOf(ResticSnapshot snapshot) =>

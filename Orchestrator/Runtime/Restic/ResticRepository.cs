@@ -69,10 +69,12 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
         var parent = request.Snapshot.Length > 0 ? $"--parent={request.Snapshot}" : "--force";
         var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
+        var hasFiles = await Task.Run(() => VolumeFiles.HasFiles(directory), ct).WaitAsync(ct);
+        string[] flags = hasFiles ? [parent] : [parent, $"--tag={ResticSnapshot.EmptyTag}"];
         // By its name, because "." would lose the owner and mode of the directory.
         var (exit, result) = await SaveAsync(
             isPrecopy ? PrecopyHost : request.Host,
-            [parent, "--", Path.GetFileName(directory)],
+            [.. flags, "--", Path.GetFileName(directory)],
             call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, Vanished = vanished },
             ct);
         if (exit.Code == 0 || isPrecopy)

@@ -56,6 +56,15 @@ internal static partial class VolumeFiles
                 throw Failure($"cannot mark {path} as changed");
     }
 
+    /// <summary>A link counts as a file, which ends the search before the link could be followed.</summary>
+    public static bool HasFiles(string directory)
+    {
+        var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None };
+        return new FileSystemEnumerable<bool>(
+            directory, (ref entry) => !entry.IsDirectory || entry.Attributes.HasFlag(FileAttributes.ReparsePoint),
+            options).Contains(true);
+    }
+
     /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>
     public static void Publish(string restored, string directory)
     {

@@ -85,7 +85,7 @@ internal static class SnapshotCommands
 
     private static string NoteOf(VolumeSnapshotDto snapshot) => snapshot switch
     {
-        { Replaced: true } => "volume was replaced",
+        { Replaced: true } => "volume was replaced or emptied",
         { Together: { } others } => $"with {string.Join(", ", others)}",
         _ => "",
     };
