@@ -86,6 +86,22 @@ public sealed class VolumeRecoveryTests
     }
 
     [Test]
+    public void A_reset_does_not_bring_back_a_copy_that_was_current_before_it()
+    {
+        SwitchTo("b");
+        StoreIdentities("abc");
+        Restore(_backup);
+        Connect("a");
+        WhileStopped(() => _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"], "data")));
+        Connect("b");
+        _cluster.Scale(_db, 0);
+        _cluster.Write("data", writes => writes.Reset());
+        _cluster.Plane.ChangeLeader();
+        Connect("ab");
+        Assert.That(State.Volumes.Values.Where(copy => copy.IsActive), Is.Empty);
+    }
+
+    [Test]
     public void A_volume_that_the_backup_lacks_is_found_by_a_new_service([Values("a", "b")] string target)
     {
         SwitchTo(target);

@@ -60,7 +60,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private void RecordCurrent(Volume copy)
     {
         var rivals = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
-        if (rivals.Any(row => row.Generation >= copy.Generation || row.Removal.Length > 0))
+        if (rivals.Any(row => row.Generation >= copy.Generation || row.Removal.Length > 0)
+            || (rivals.Length == 0 && WasResetAfter(copy)))
             return;
         var own = Array.Find(rivals, row => row.Key == copy.Key);
         var inherited = rivals.SelectMany(row => Replace(row, copy)).ToArray();
@@ -73,6 +74,14 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
                 + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
     }
+
+    /// <summary>
+    /// Rows that were already stale when they were recorded do not count: the source of a failover becomes stale after
+    /// its successor became current.
+    /// </summary>
+    private bool WasResetAfter(Volume copy) => copy.IsBound && _draft.CopiesOf(copy.Name).Any(row =>
+        row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
+        && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds());
 
     /// <returns>the slots that the copy takes over</returns>
     private ImmutableArray<string> Replace(Volume row, Volume copy)
