@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Proves that the simulations find bugs: puts one deliberate bug after the other into a scratch copy, and runs seeds until one
 # fails. The bugs are patches in Orchestrator.Tests/Testdata/mutations, each beginning with what it breaks; those named lifecycle-…
-# are for the simulations of the control plane and of whole clusters, which are tests, the others for that of the consensus.
+# are for the simulations of the control plane and of whole clusters, and those named data-… for that of volumes and
+# backups. These simulations are tests. The other patches are for the simulation of the consensus.
 #
 #   scripts/mutations.sh            all
 #   scripts/mutations.sh NAME…      some, named as the files without ".patch"
@@ -15,6 +16,7 @@ root=$PWD
 patches=$root/Orchestrator.Tests/Testdata/mutations
 most_seeds=${MOST_SEEDS:-2000}
 lifecycle_tests='(ControlPlaneSimulationTests|ClusterSimulationTests)&TestCategory!=Long'
+data_tests='DataSimulationTests.No_operation_loses_data'
 export SWARMNET_TEST_SCALE=long
 
 names=("$@")
@@ -49,8 +51,8 @@ try() {
   echo "$name: caught after ${BASH_REMATCH[1]} seeds: $(grep -m1 FAILED "$log" | cut -c8-180)"
 }
 
-try_lifecycle() {
-  local name=$1 patch=$patches/$1.patch log=$scratch/$1.log tree=$scratch/whole caught=1
+try_tests() {
+  local name=$1 filter=$2 patch=$patches/$1.patch log=$scratch/$1.log tree=$scratch/whole caught=1
   [ -f "$patch" ] || { echo "$name: there is no such patch"; return 1; }
   if [ ! -d "$tree" ]; then
     mkdir "$tree"
@@ -61,7 +63,7 @@ try_lifecycle() {
   if ! dotnet build "$tree/Orchestrator.Tests" -c Release -v q >"$log" 2>&1; then
     echo "$name: DOES NOT COMPILE"
     grep -m3 error "$log"
-  elif dotnet test "$tree/Orchestrator.Tests" -c Release --no-build --filter "$lifecycle_tests" -- \
+  elif dotnet test "$tree/Orchestrator.Tests" -c Release --no-build --filter "$filter" -- \
     NUnit.StopOnError=true >"$log" 2>&1; then
     echo "$name: NOT CAUGHT"
   else
@@ -74,7 +76,11 @@ try_lifecycle() {
 
 missed=0
 for name in "${names[@]}"; do
-  case $name in lifecycle-*) try_lifecycle "$name" ;; *) try "$name" ;; esac || missed=$((missed + 1))
+  case $name in
+    lifecycle-*) try_tests "$name" "$lifecycle_tests" ;;
+    data-*) try_tests "$name" "$data_tests" ;;
+    *) try "$name" ;;
+  esac || missed=$((missed + 1))
 done
 echo "${#names[@]} mutations, $missed missed"
 [ "$missed" -eq 0 ]

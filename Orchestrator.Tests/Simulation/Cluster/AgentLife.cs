@@ -37,6 +37,12 @@ internal sealed class AgentLife
 
     public DateTimeOffset Now => Host.Clock.GetUtcNow();
 
+    public bool HasSession => _sessions.IsConnected;
+
+    public IEnumerable<TaskRecord> Tasks => _tasks.Values.Select(task => task.View.Task);
+
+    public bool HasStrayPredecessor(Assignment task) => StrayTasks.Block(_tasks.Values.Select(work => work.View), task);
+
     public void Die() => IsAlive = false;
 
     public void After(TimeSpan delay, Action action) => _cluster.After(delay, () =>
@@ -60,7 +66,7 @@ internal sealed class AgentLife
         foreach (var wanted in set.Put)
         {
             var task = Assign(wanted);
-            if (set.Complete && !task.IsKnownAs(wanted.Known))
+            if (task.NeedsReport(wanted.Known, set.Complete))
                 _outbox.Put(task.TaskId, task.Status);
         }
         var kept = set.Put.Select(wanted => wanted.TaskId.Value).ToHashSet();
@@ -93,9 +99,11 @@ internal sealed class AgentLife
         After(Gathering, () =>
         {
             _savesSoon = false;
-            Host.Disk = new AgentState { Tasks = [.. _tasks.Values.Select(task => task.View.Task)], Session = _sessions.Settings };
+            Save();
         });
     }
+
+    public void Save() => Host.Disk = new AgentState { Tasks = [.. Tasks], Session = _sessions.Settings };
 
     private TaskRecord Assign(Assignment wanted)
     {

@@ -34,6 +34,8 @@ internal sealed class AgentSessions
 
     public SessionSettings Settings => _roster.Settings;
 
+    public bool IsConnected => _isGreeted && _link!.Carries;
+
     private NodeDescription Description => _agent.Host.Description.WithMemoryPressure(_memory.Pressure);
 
     public void Greeted(SessionSettings settings)

@@ -13,17 +13,21 @@ internal static class ClusterSimulation
 
     /// <returns>what was found, with the last events; null when no rule was broken</returns>
     /// <param name="scenario">adds loads, controllers and rules before the cluster begins; called again to trace a failure</param>
-    public static string? Failure(int seed, Action<SimulatedCluster>? scenario = null) =>
-        Run(seed, scenario, isTraced: false) is null ? null : Run(seed, scenario, isTraced: true);
+    /// <param name="hosts">null for a random number</param>
+    public static string? Failure(int seed, Action<SimulatedCluster>? scenario = null, int? hosts = null) =>
+        Run(seed, scenario, hosts, isTraced: false) is null ? null : Run(seed, scenario, hosts, isTraced: true);
 
-    private static string? Run(int seed, Action<SimulatedCluster>? scenario, bool isTraced)
+    private static string? Run(int seed, Action<SimulatedCluster>? scenario, int? hosts, bool isTraced)
     {
-        var cluster = new SimulatedCluster(seed, isTraced);
+        var cluster = new SimulatedCluster(seed, isTraced, hosts);
+        // NUnit's context would post the continuations of simulated requests to other threads.
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
         try
         {
             scenario?.Invoke(cluster);
             cluster.Begin();
-            RunFor(cluster, TimeSpan.FromSeconds(cluster.Random.Next(60, 400)));
+            RunFor(cluster, cluster.TimeUntilHealing ?? TimeSpan.FromSeconds(cluster.Random.Next(60, 400)));
             cluster.Heal();
             return Missing(cluster) is { } missing
                 ? Report(cluster, seed, $"{Patience.TotalMinutes} minutes after everything was healed: {missing}")
@@ -33,6 +37,10 @@ internal static class ClusterSimulation
         {
             // Whatever is thrown is a find, of whatever type it is.
             return Report(cluster, seed, e is SafetyViolation ? e.Message : e.ToString());
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
         }
     }
 
@@ -44,7 +52,7 @@ internal static class ClusterSimulation
         {
             cluster.World.Operator.Repair();
             RunFor(cluster, BetweenLooks);
-            missing = cluster.People.HaveSaidAll() ? Goal.Missing(cluster) : "people still want something";
+            missing = cluster.Workload.HaveSaidAll() ? Goal.Missing(cluster) : "people still want something";
         }
         return missing;
     }

@@ -20,6 +20,8 @@ internal sealed class Container(Assignment assignment)
 
     public DateTimeOffset? StartedAt { get; set; }
 
+    public int Starts { get; set; }
+
     public bool Runs => State == ContainerState.Running;
 
     public void Exit(int code) => (State, ExitCode, Health) = (ContainerState.Exited, code, ContainerHealth.None);

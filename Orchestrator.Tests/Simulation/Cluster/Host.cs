@@ -1,5 +1,6 @@
 using Orchestrator.Agents;
 using Orchestrator.Model;
+using Orchestrator.Tests.Simulation.Cluster.Data;
 
 namespace Orchestrator.Tests.Simulation.Cluster;
 
@@ -28,7 +29,12 @@ internal sealed class Host
     /// <summary>Null while it is down.</summary>
     public AgentLife? Agent { get; private set; }
 
-    public NodeDescription Description => new()
+    /// <summary>Null unless the scenario models volumes and images.</summary>
+    public HostStorage? Storage { get; set; }
+
+    public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? BasicDescription;
+
+    private NodeDescription BasicDescription => new()
     {
         Hostname = Id.Value,
         Platform = new Platform { Os = "linux", Architecture = "x86_64" },

@@ -11,6 +11,9 @@ internal static class Images
     /// <summary>Fails soon after its start.</summary>
     public const string Fails = "fails";
 
+    /// <summary>Runs, but fails every request.</summary>
+    public const string ServesErrors = "errors";
+
     /// <summary>Nobody has it.</summary>
     public const string Missing = "missing";
 

@@ -58,6 +58,8 @@ internal sealed class Manager
     /// <param name="answer">is told what became of it; null: nobody knows</param>
     public void Propose(Transaction transaction, ulong fence, Action<Applied?> answer)
     {
+        foreach (var observer in _cluster.ProposalObservers)
+            observer(State, transaction);
         var command = RecordSerializer.Serialize(transaction with { Format = Formats.Of(transaction) });
         var proposal = new Proposal(command, fence, CancellationToken.None);
         _waiting.Add((proposal, answer));

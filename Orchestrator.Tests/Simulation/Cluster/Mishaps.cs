@@ -34,7 +34,7 @@ internal sealed class Mishaps(SimulatedCluster cluster)
         }
     }
 
-    private void MoveLeadership()
+    public void MoveLeadership()
     {
         if (cluster.World.AnyLeader()?.Process is { } leader)
             leader.Input(() => leader.Core.TransferLeadership(MemberId.None));
@@ -43,7 +43,7 @@ internal sealed class Mishaps(SimulatedCluster cluster)
     private TimeSpan Some(int seconds) => TimeSpan.FromSeconds(cluster.Random.Next(1, seconds));
 
     /// <summary>From all managers, or from some.</summary>
-    private void Cut(Host host)
+    public void Cut(Host host)
     {
         cluster.Trace(() => $"{host.Id} is cut off");
         var isWhole = cluster.Random.Next(2) == 0;
@@ -59,7 +59,7 @@ internal sealed class Mishaps(SimulatedCluster cluster)
         host.Runtime.ExitAll();
     }
 
-    private void KillFor(Host host, TimeSpan time)
+    public void KillFor(Host host, TimeSpan time)
     {
         host.Kill();
         cluster.After(time, host.Start);

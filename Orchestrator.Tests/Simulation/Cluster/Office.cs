@@ -29,6 +29,8 @@ internal sealed class Office
         _aggregator = new UsageAggregator(State);
         if (cluster.Usage.IsEnabled)
             PublishUsage();
+        foreach (var start in cluster.LeaderLoops)
+            start(this);
     }
 
     public Manager Manager { get; }
@@ -72,6 +74,15 @@ internal sealed class Office
         if (!IsOver)
             answer(applied);
     });
+
+    /// <param name="done">whether the changes were accepted; true at once if there are none</param>
+    public void Write(ImmutableArray<Change> changes, Action<bool> done)
+    {
+        if (changes.IsEmpty)
+            done(true);
+        else
+            Propose(new Transaction { At = Now, Changes = changes }, applied => done(applied is { Accepted: true }));
+    }
 
     public void After(TimeSpan delay, Action action) => _cluster.Time.After(Math.Max(1, HostClock.Units(delay)), () =>
     {

@@ -7,7 +7,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Simulation.Cluster;
 
 /// <summary>They ask any manager for anything, and mostly do not care whether it worked.</summary>
-internal sealed class People(SimulatedCluster cluster)
+internal sealed class People(SimulatedCluster cluster) : IWorkload
 {
     private const int MostServices = 5;
     private const long MiB = 1 << 20;

@@ -29,6 +29,9 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// <summary>The volume on which each slot has written. Nobody here resets a volume or allows failover.</summary>
     private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
 
+    /// <summary>Tasks that lost managers may have told to stop, although the restored state wants them.</summary>
+    private readonly HashSet<string> _ofLostLog = new(StringComparer.Ordinal);
+
     private ulong _seen;
 
     /// <summary>All that is committed and applied somewhere.</summary>
@@ -38,6 +41,15 @@ internal sealed class Rules(SimulatedCluster cluster)
     {
         cluster.Trace(() => $"{manager.Address} leads in term {term}");
         Require(_leaders.TryAdd(term, manager), "one leader acts in a term", () => $"{manager.Address} in term {term}");
+    }
+
+    /// <summary>The next managers start from a backup, so they may fill the slot of any task that runs now.</summary>
+    public void ForgetLog()
+    {
+        (State, _seen) = (StateSnapshot.Empty, 0);
+        _leaders.Clear();
+        _doubted.UnionWith(_known.Keys);
+        _ofLostLog.UnionWith(_known.Keys);
     }
 
     /// <summary>The newest leader has heard of the node.</summary>
@@ -74,7 +86,8 @@ internal sealed class Rules(SimulatedCluster cluster)
     {
         var task = _known[container.TaskId.Value];
         RequireSingleWriter(task, container);
-        RequireOwnData(host, task, container.Assignment);
+        if (host.Storage is null)
+            RequireOwnData(host, task, container.Assignment);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
             .Where(other => other != container && !_doubted.Contains(other.TaskId.Value)
                 && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.Place == task.Place)
@@ -90,8 +103,11 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// <summary>An agent stops a container.</summary>
     public void Stops(Host host, Container container)
     {
+        if (_ofLostLog.Contains(container.TaskId.Value))
+            return;
         var task = State.Tasks.GetValueOrDefault(container.TaskId.Value);
         Require(task is null || task.Desired > TaskState.Complete || task.Status.State.IsTerminal()
+                || task.Suspension is not null || task.Status.Suspension?.Phase == SuspensionPhase.Stopping
                 || container.Health == ContainerHealth.Unhealthy, "only what is to stop is stopped",
             () => $"{host.Id} stops {Show(task!)}");
     }
@@ -107,6 +123,7 @@ internal sealed class Rules(SimulatedCluster cluster)
             return;
         var predecessor = cluster.Hosts.SelectMany(host => host.Runtime.Running)
             .Where(other => other != container && other.Assignment.ServiceName == container.Assignment.ServiceName)
+            .Where(other => other.Assignment.Namespace == container.Assignment.Namespace)
             .Select(other => _known[other.TaskId.Value])
             .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_doubted.Contains(other.Key)));
         Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
@@ -152,7 +169,7 @@ internal sealed class Rules(SimulatedCluster cluster)
         if (old?.Status.State == now.Status.State && old.Spec.Availability == now.Spec.Availability)
             return;
         cluster.Trace(() => $"{now.Id} is {now.Status.State} {now.Status.Message}, {now.Spec.Availability}");
-        if (now.Status.State != NodeState.Down || old?.Status.State == NodeState.Down)
+        if (now.Status.State != NodeState.Down || old is null || old.Status.State == NodeState.Down)
             return;
         // It may speak again while that is written, which takes long when the leader's disk hangs.
         var (heardAt, spokeAgainAt) = _silences.GetValueOrDefault(now.Key);
@@ -168,7 +185,8 @@ internal sealed class Rules(SimulatedCluster cluster)
 
     private void Note(Service? service, string id) => cluster.Trace(() => service is null
         ? $"service {id} is removed"
-        : $"service {id}: {service.Spec.Mode.Kind} {service.Spec.Mode.Replicas} of {service.Spec.Template.Container.Image}, revision "
+        : $"service {service.UniqueName}: {service.Spec.Mode.Kind} {service.Spec.Mode.Replicas} of "
+            + $"{service.Spec.Template.Container.Image}, revision "
             + $"{service.Revision}, template {service.TemplateRevision}, {service.UpdateStatus?.State} {service.UpdateStatus?.Message}");
 
     private bool IsRunning(ServiceTask task) =>
@@ -179,9 +197,13 @@ internal sealed class Rules(SimulatedCluster cluster)
         (State.SpecOf(first).Update?.Order ?? (_moved.Contains(first.Key) ? UpdateOrder.StartFirst : UpdateOrder.StopFirst))
             == UpdateOrder.StartFirst;
 
-    private static string Show(ServiceTask task) =>
-        $"task {task.Id.Value[..6]} {task.ServiceId}.{task.Run}/{task.Slot}{task.OnlyNode} revision {task.Revision} "
-        + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error}";
+    private string NameOf(ServiceTask task) =>
+        State.Service(task.ServiceId)?.UniqueName ?? task.ServiceId.Value;
+
+    private string Show(ServiceTask task) =>
+        $"task {task.Id.Value[..6]} {NameOf(task)}.{task.Run}/{task.Slot}{task.OnlyNode} revision {task.Revision} "
+        + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error} "
+        + $"{task.Suspension?.Reason} {task.Status.Suspension?.Phase}";
 
     /// <param name="SpokeAgainAt">the end of the last silence that was long enough</param>
     private readonly record struct Silence(long HeardAt, long SpokeAgainAt);

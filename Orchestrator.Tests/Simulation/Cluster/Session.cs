@@ -8,6 +8,7 @@ internal sealed class Session
 {
     private readonly Office _office;
     private readonly Link _link;
+    private readonly SessionVolumes _volumes;
     private AssignmentView _view = AssignmentView.Nothing;
     private NodeDescription? _description;
 
@@ -21,10 +22,11 @@ internal sealed class Session
     public Session(SimulatedCluster cluster, Office office, Link link)
     {
         (_office, _link) = (office, link);
+        _volumes = new SessionVolumes(link.Node);
         link.Session = this;
         link.ToAgent(agent => agent.Greeted(new SessionSettings
         {
-            Managers = [.. cluster.ManagerAddresses], Incarnation = 1, Term = office.Term,
+            Managers = [.. cluster.ManagerAddresses], Incarnation = cluster.Incarnation, Term = office.Term,
         }));
     }
 
@@ -94,9 +96,12 @@ internal sealed class Session
     {
         var delta = AssignmentDiff.Between(_view, _office.State, Node, static _ => false);
         _view = delta.Next;
-        if (delta.ToSet(_setNumber) is not { } set)
-            return;
-        _setNumber = set.ResultsIn;
-        _link.ToAgent(agent => agent.Hear(set));
+        if (delta.ToSet(_setNumber) is { } set)
+        {
+            _setNumber = set.ResultsIn;
+            _link.ToAgent(agent => agent.Hear(set));
+        }
+        if (_volumes.Next(_office.State, _description!) is { } volumes)
+            _link.ToAgent(agent => agent.Host.Storage!.Take(volumes));
     }
 }

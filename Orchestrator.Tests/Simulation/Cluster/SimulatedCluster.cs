@@ -20,18 +20,15 @@ internal sealed class SimulatedCluster : IApplication
     private World? _world;
 
     /// <param name="isTraced">somebody will read <see cref="History"/></param>
-    public SimulatedCluster(int seed, bool isTraced)
+    /// <param name="hosts">null for a random number</param>
+    public SimulatedCluster(int seed, bool isTraced, int? hosts = null)
     {
         Rules = new Rules(this);
         Usage = new SimulatedUsage(this);
-        _ = new World(seed, seed % 3 == 0 ? 5 : 3, isTraced: false, world =>
-        {
-            _world = world;
-            return this;
-        });
+        _ = new World(seed, seed % 3 == 0 ? 5 : 3, isTraced: false, Adopt);
         _history = isTraced ? new Trace(Time, HostClock.Second) : null;
-        Hosts = [.. Enumerable.Range(1, CountOfHosts()).Select(number => new Host(this, number))];
-        People = new People(this);
+        Hosts = [.. Enumerable.Range(1, hosts ?? CountOfHosts()).Select(number => new Host(this, number))];
+        Workload = new People(this);
         Mishaps = new Mishaps(this);
     }
 
@@ -43,13 +40,22 @@ internal sealed class SimulatedCluster : IApplication
 
     public IdSource Ids => new(Random.NextBytes);
 
-    public bool IsHealed => World.IsHealed;
+    public bool IsHealed { get; private set; }
 
     public Rules Rules { get; }
 
     public ImmutableArray<Host> Hosts { get; }
 
-    public People People { get; }
+    public IWorkload Workload { get; set; }
+
+    /// <summary>Increases whenever the managers are replaced.</summary>
+    public ulong Incarnation { get; private set; } = 1;
+
+    /// <summary>Null for a random time.</summary>
+    public TimeSpan? TimeUntilHealing { get; set; }
+
+    /// <summary>False if the scenario injects the faults itself.</summary>
+    public bool HasDefaultFaults { get; set; } = true;
 
     public Mishaps Mishaps { get; }
 
@@ -60,6 +66,12 @@ internal sealed class SimulatedCluster : IApplication
 
     /// <summary>A scenario's further controllers; each leader creates its own.</summary>
     public List<Func<IController>> MoreControllers { get; } = [];
+
+    /// <summary>Called for each new leader, to start a scenario's loops that are not controllers.</summary>
+    public List<Action<Office>> LeaderLoops { get; } = [];
+
+    /// <summary>Called with each proposed transaction and the state on which it was decided.</summary>
+    public List<Action<StateSnapshot, Transaction>> ProposalObservers { get; } = [];
 
     /// <summary>A scenario's invariants, called with the states before and after each committed entry.</summary>
     public List<Action<StateSnapshot, StateSnapshot>> Observers { get; } = [];
@@ -79,15 +91,30 @@ internal sealed class SimulatedCluster : IApplication
     {
         foreach (var host in Hosts)
             host.Start();
-        World.Faults.Begin();
-        People.Begin();
-        Mishaps.Begin();
+        if (HasDefaultFaults)
+            World.Faults.Begin();
+        Workload.Begin();
+        if (HasDefaultFaults)
+            Mishaps.Begin();
+    }
+
+    /// <summary>Destroys all managers, and starts a healthy one with an empty log. Hosts continue.</summary>
+    public void ReplaceManagers()
+    {
+        foreach (var member in World.Members)
+            member.Retire();
+        World.Heal(); // ends the old group's faults
+        Incarnation++;
+        Rules.ForgetLog();
+        _ = new World(Random.Next(), size: 1, isTraced: false, Adopt, Time);
+        World.Heal();
     }
 
     /// <summary>Nothing fails any more; what is wrong with clocks stays wrong.</summary>
     public void Heal()
     {
         Trace(() => $"the cluster is healed");
+        IsHealed = true;
         World.Heal();
         _cut.Clear();
         foreach (var host in Hosts)
@@ -151,6 +178,12 @@ internal sealed class SimulatedCluster : IApplication
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{World.Members.Count} managers, {Hosts.Length} hosts, {(double)Time.Now / HostClock.Second:F0} s");
+
+    private SimulatedCluster Adopt(World world)
+    {
+        _world = world;
+        return this;
+    }
 
     /// <summary>Mostly few: what goes wrong between three hosts goes wrong between a hundred, and much sooner.</summary>
     private int CountOfHosts() => Random.Next(100) switch

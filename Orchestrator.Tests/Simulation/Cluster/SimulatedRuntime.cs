@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orchestrator.Agents;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
 
@@ -80,7 +81,8 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     private TimeSpan TimeOf(Step.Call call, TaskRecord task) => TimeSpan.FromMilliseconds(call switch
     {
         Step.Prepare => cluster.Random.Next(50, cluster.IsHealed ? 500 : 8000),
-        Step.Stop => cluster.Random.Next(20, cluster.IsHealed ? 1000 : (int)task.Grace.TotalMilliseconds),
+        Step.Stop or SuspendTask =>
+            cluster.Random.Next(20, cluster.IsHealed ? 1000 : (int)task.Grace.TotalMilliseconds),
         Step.Start or Step.Remove => cluster.Random.Next(20, 500),
         _ => cluster.Random.Next(1, 50),
     });
@@ -89,6 +91,8 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     {
         if (!cluster.IsHealed && cluster.Random.Next(50) == 0)
             throw new RuntimeException(RuntimeFailure.Unavailable, "the runtime does not answer");
+        if (call is Step.Start or RestartTask && host.Agent?.HasStrayPredecessor(task.Assignment) == true)
+            throw new RuntimeException(RuntimeFailure.NotYet, "waiting for the previous task's container to stop");
         switch (call)
         {
             case Step.Locate:
@@ -103,13 +107,21 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
             case Step.Stop stop:
                 Stop(Require(stop.ContainerId));
                 return null;
+            case Step.Drain:
+                return null; // no connections
+            case SuspendTask:
+                Stop(Require(task.ContainerId));
+                return null;
+            case RestartTask:
+                Start(Require(task.ContainerId));
+                return null;
             case Step.Remove remove:
                 if (_containers.GetValueOrDefault(remove.ContainerId) is { } container)
                     Stop(container);
                 _containers.Remove(remove.ContainerId);
                 return null;
             default:
-                throw new UnreachableException($"no task here has connections: {call}");
+                throw new UnreachableException($"the simulation does not support this call: {call}");
         }
     }
 
@@ -117,6 +129,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     {
         if (Images.Is(wanted.Template.Container.Image, Images.Missing))
             throw new RuntimeException(RuntimeFailure.Rejected, "no such image");
+        host.Storage?.Prepare(wanted);
         var made = new Container(wanted);
         if (!_containers.TryGetValue(made.Id, out var container))
             _containers.Add(made.Id, container = made);
@@ -127,9 +140,11 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     {
         if (container.Runs)
             return;
+        container.Starts++;
         (container.State, container.ExitCode, container.StartedAt) = (ContainerState.Running, null, host.Clock.GetUtcNow());
         cluster.Trace(() => $"{host.Id}: {container.TaskId} runs");
         cluster.Rules.Started(host, container);
+        host.Storage?.Started(container);
         var image = container.Assignment.Template.Container.Image;
         if (Images.Is(image, Images.Fails))
             cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, 4)), () => Exit(container, 1));
@@ -143,6 +158,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         if (!container.Runs)
             return;
         cluster.Rules.Stops(host, container);
+        host.Storage?.Stopping(container);
         container.Exit(143);
         cluster.Trace(() => $"{host.Id}: {container.TaskId} is stopped");
         host.Agent?.Hint(container.TaskId);

@@ -1,4 +1,5 @@
 using Orchestrator.Agents;
+using Orchestrator.Agents.InPlace;
 using Orchestrator.Model;
 
 namespace Orchestrator.Tests.Simulation.Cluster;
@@ -81,6 +82,8 @@ internal sealed class TaskWork
         Update(TaskProgress.Begin(View, call));
         _call = call;
         _isHinted &= call is not Step.Inspect;
+        if (call is SuspendTask or RestartTask)
+            _agent.Save();
         _runtime.Make(View.Task, call, (found, error) =>
         {
             // It may have been given up.

@@ -16,8 +16,10 @@ internal sealed class World
     private readonly Dictionary<MemberId, SimulatedMember> _byId = [];
 
     /// <param name="users">made for the world; null for clients of a <see cref="Register"/></param>
-    public World(int seed, int size, bool isTraced, Func<World, IApplication>? users = null)
+    /// <param name="time">of an earlier group that this one replaces; null to start at zero</param>
+    public World(int seed, int size, bool isTraced, Func<World, IApplication>? users = null, Timeline? time = null)
     {
+        Time = time ?? new Timeline();
         Random = new Random(seed);
         Profile = Profile.Draw(Random);
         Trace = isTraced ? new Trace(Time) : null;
@@ -36,7 +38,7 @@ internal sealed class World
             Add(id, first);
     }
 
-    public Timeline Time { get; } = new();
+    public Timeline Time { get; }
 
     public Random Random { get; }
 
