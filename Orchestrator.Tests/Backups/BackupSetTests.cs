@@ -108,12 +108,15 @@ internal sealed class BackupSetTests
     }
 
     [Test]
-    public void The_rest_of_a_set_is_not_saved_while_one_volume_is_gone([Values] bool isServiceRemoved)
+    public void The_rest_of_a_set_is_not_saved_while_one_volume_is_gone(
+        [Values] bool isServiceRemoved, [Values] bool areRunsLost)
     {
         _rig.Cluster.Scale(_rig.Db, 0);
         if (isServiceRemoved)
             _rig.Cluster.Remove(_rig.Db);
         Save("1");
+        if (areRunsLost)
+            _rig.ForgetRuns();
         _rig.Cluster.Plane.Apply(Change.Delete(_rig.Active[1]));
         Assert.That(Save("2").Error, Does.StartWith("volume wal must be saved in the same stop"));
         _rig.Restore("data");

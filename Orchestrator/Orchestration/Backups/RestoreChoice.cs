@@ -25,6 +25,9 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
                 : "holds files, not a dump: restore it without --command"));
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
         var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
+        // Without the service and its runs, only the snapshots show that a lost volume belongs to this one.
+        if (!IsAlone && !_siblings.ServicesOf(run.Volume).Any())
+            others = [.. others.Union(partners.Where(one => IsLost(one) && history.Match(snapshot, one) is not null))];
         if (!IsAlone && SnapshotNames.HasUnlistedPartners(snapshot))
             throw Torn(snapshot, "the node cannot list all of them: upgrade it");
         var first = run with
@@ -37,6 +40,9 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
             first = first.Warned(warning);
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
     }
+
+    private bool IsLost(string volume) =>
+        BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0 && !_siblings.ServicesOf(volume).Any();
 
     private ResticSnapshot Named() =>
         history.SnapshotsOf(run.Source).Where(one => SnapshotNames.IsOf(one, run)).ToArray() switch

@@ -25,16 +25,22 @@ internal static class RunGroups
 
     /// <summary>A backup without this volume would become the default of a restore, and hide the whole sets.</summary>
     /// <returns>a sibling that has been saved in a set, but has no copy beside the others now; or null</returns>
-    public static string? MissingFrom(StateSnapshot state, BackupRun[] members)
+    public static string? MissingFrom(StateSnapshot state, BackupRun[] members, SnapshotHistory history)
     {
         if (members[0].IsRestore || SnapshotNames.KindOf(members[0]) != SnapshotNames.Stop)
             return null;
         var (catalog, space) = (new BackupCatalog(state), members[0].Namespace);
         var names = Array.ConvertAll(members, member => member.Volume);
-        return names.SelectMany(new VolumeSiblings(state, space).Of).Except(names).FirstOrDefault(name =>
+        var siblings = new VolumeSiblings(state, space);
+        // The runs do not suffice: a restored cluster state lacks the later ones.
+        var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
+            .ToArray();
+        var ofRemovedService = partners.Where(name => !names.Append(name).SelectMany(siblings.ServicesOf).Any());
+        return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names).FirstOrDefault(name =>
             catalog.PolicyOf(space, name) is { Settings.Consistency: BackupConsistency.Stop }
             && BackupCatalog.ActiveCopies(state, space, name).Length <= 1
-            && catalog.BackupsOf(space, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 }));
+            && (partners.Contains(name) || catalog.BackupsOf(space, name)
+                .Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 })));
     }
 
     /// <summary>

@@ -56,9 +56,6 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                 return Fail($"volume {run.Volume} does not exist");
             if (ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
                 return Fail(problem);
-            if (RunGroups.MissingFrom(state, members) is { } missing)
-                return Fail($"volume {missing} must be saved in the same stop, but is not on node {copy.Hostname}: "
-                    + "restore it, start its service, or remove its backup policy");
             node = copy.NodeId;
         }
         foreach (var member in members)
@@ -180,6 +177,9 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
     {
+        if (ActiveOf(run) is [var own] && RunGroups.MissingFrom(state, Members, history) is { } missing)
+            return Fail($"volume {missing} must be saved in the same stop, but is not on node {own.Hostname}: "
+                + "restore it, start its service, or remove its backup policy");
         var (kind, catalog) = (SnapshotNames.KindOf(run), new BackupCatalog(state));
         List<BackupRun> prepared = [];
         List<string> warnings = [];
