@@ -15,8 +15,12 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
+    // Linux shares the processors between sessions. Like each engine, each daemon needs its own to keep its heartbeats.
     private readonly DaemonProcess[] _daemons =
-        [.. Hosts.Select(host => DaemonProcess.Prepare(LabCluster.SetupOf(lab, host, "docker")))];
+    [
+        .. Hosts.Select(host => DaemonProcess.Prepare(
+            LabCluster.SetupOf(lab, host, "docker") with { Prefix = [.. lab.RunIn(host), "setsid"] })),
+    ];
 
     public Lab Lab => lab;
 
@@ -123,7 +127,7 @@ internal sealed class Site(Lab lab, Transcript transcript) : IAsyncDisposable
         var prefix = lab.RunIn(host);
         var script = $$"""swarmnet() { "$0" "$@"; }; cd {{lab.Project}} || exit; {{command}}""";
         var start = new ProcessStartInfo(
-            prefix[0], [.. prefix[1..], "timeout", "-k5", "110", "sh", "-c", script, Programs.Swarmnet]);
+            prefix[0], [.. prefix[1..], "setsid", "timeout", "-k5", "110", "sh", "-c", script, Programs.Swarmnet]);
         start.Environment["HOME"] = lab.Project;
         start.Environment["SWARMNET_NAMESPACE"] = Namespace;
         start.Environment["SWARMNET_HOST"] = start.Environment["DOCKER_HOST"] = $"unix://{Daemon(host).Socket}";
