@@ -68,6 +68,8 @@ public sealed class EngineGuardTests(bool isWorker)
     [TestCase("POST", """/v1.41/volumes/prune?filters={"label!":["keep"]}""", "junk")]
     [TestCase("POST", "/volumes/prune", "prune")]
     [TestCase("POST", """/images/prune?filters={"dangling":["false"]}""", "junk:1")]
+    [TestCase("POST", "/containers/prune", "ended labelled")]
+    [TestCase("POST", """/containers/prune?filters={"label!":["keep"]}""", "ended")]
     public async Task Only_unused_objects_are_deleted(string method, string path, string deleted)
     {
         var response = await _host.SendAsync(method, path);
@@ -113,6 +115,11 @@ public sealed class EngineGuardTests(bool isWorker)
             ["volumes", var name] => $$"""{"Name":"{{name}}"}""",
             ["images", "json"] => $$"""[{{AppImage}},{"Id":"sha256:bbbb","RepoTags":["junk:1"]}]""",
             ["images", _, "json"] => AppImage,
+            ["containers", "json"] => """
+                [{"Id":"prepared","State":"created","Labels":{"swarmnet.task.id":"a"}},
+                 {"Id":"init","State":"exited","Labels":{"swarmnet.task.id":"b"}},{"Id":"busy","State":"running"},
+                 {"Id":"ended","State":"exited"},{"Id":"labelled","State":"created","Labels":{"keep":""}}]
+                """,
             ["containers", "create"] => """{"Id":"new"}""",
             ["containers", "old", "json"] => """{"Id":"old","Name":"/old","HostConfig":{"Binds":["data:/d"]}}""",
             _ => "[]",

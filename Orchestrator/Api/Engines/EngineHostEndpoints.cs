@@ -54,6 +54,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
                 + "delete all unused named volumes: set DOCKER_API_VERSION=1.41 to confirm that");
         var report = kind switch
         {
+            "containers" => await new EnginePrune(http, context, engine).ContainersAsync(),
             "volumes" => await new EnginePrune(http, context, engine).VolumesAsync(),
             "images" => await new EnginePrune(http, context, engine).ImagesAsync(),
             _ => null,

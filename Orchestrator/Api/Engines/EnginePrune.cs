@@ -2,12 +2,13 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Orchestrator.Api.Http;
 using Orchestrator.Api.Networks;
+using Orchestrator.Model.Words;
 
 namespace Orchestrator.Api.Engines;
 
 /// <summary>
-/// Prunes the volumes or images of an engine that has some in use. The engine's own prune cannot spare objects by
-/// name, so this selects as the engine would, and deletes one by one.
+/// Prunes the containers, volumes or images of an engine that has some in use. The engine's own prune cannot spare
+/// objects by name, so this selects as the engine would, and deletes one by one.
 /// </summary>
 internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngine engine)
 {
@@ -68,6 +69,30 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         {
             ["ImagesDeleted"] = deleted.ToJson(),
             ["SpaceReclaimed"] = Math.Max(0, before.Number("LayersSize") - after.Number("LayersSize")),
+        };
+    }
+
+    /// <summary>A task needs containers that do not run: prepared, suspended and completed init containers.</summary>
+    /// <inheritdoc cref="VolumesAsync"/>
+    public async Task<JsonNode?> ContainersAsync()
+    {
+        if (!_guard.IsInCluster)
+            return null;
+        var filter = FilterOf("until");
+        var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
+            .Where(one => one.Text("State") is "created" or "exited" or "dead"
+                && !one.Map("Labels").ContainsKey(LabelNames.TaskId)
+                && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(one.Number("Created")), one.Map("Labels")))
+            .Select(one => one.Text("Id")).ToArray();
+        var sizes = (unused.Length == 0 ? null : await DiskUsageAsync("container")).Field("Containers").Items()
+            .ToLookup(one => one.Text("Id"), one => Math.Max(0, one.Number("SizeRw")));
+        var deleted = new List<string>();
+        foreach (var id in unused)
+            if (await TryDeleteAsync($"/containers/{id}") is not null)
+                deleted.Add(id);
+        return new JsonObject
+        {
+            ["ContainersDeleted"] = deleted.ToJson(), ["SpaceReclaimed"] = deleted.Sum(id => sizes[id].Sum()),
         };
     }
 
