@@ -10,8 +10,8 @@ internal sealed class Administrator(Site site, SiteBackups backups, int manager)
     /// <returns>whether the operation succeeded</returns>
     public Task<bool> PerformAsync(Operation operation) => operation.Kind switch
     {
-        OperationKind.RedeployBlog => TryAsync(Blog.Deploy(operation.Choice), Site.ProjectHost),
-        OperationKind.RedeployEtcd => TryAsync(Etcd.Deploy(operation.Choice), Site.ProjectHost),
+        OperationKind.RedeployBlog => TryAsync(Blog.Deploy, Site.ProjectHost),
+        OperationKind.RedeployEtcd => TryAsync(Etcd.Deploy, Site.ProjectHost),
         OperationKind.Update => TryAsync($"swarmnet service update -q --force {operation.Choose(Services)}"),
         OperationKind.Rollback => RollBackAsync(operation.Choose(Services)),
         OperationKind.Scale => TryAsync(

@@ -12,6 +12,9 @@ internal sealed class Blog(Site site) : IDisposable
 {
     public const string Volume = "blog_tables";
 
+    /// <summary>Always a new release, because unchanged files do not resume an update that a fault paused.</summary>
+    public const string Deploy = "RELEASE=$(date +%s) swarmnet stack deploy -q -c blog.yaml blog";
+
     private const string Media = "/?rest_route=/wp/v2/media&_fields=slug";
     private const int PageSize = 100;
 
@@ -31,12 +34,10 @@ internal sealed class Blog(Site site) : IDisposable
 
     public WriteLedger Ledger { get; } = new();
 
-    public static string Deploy(int release) => $"RELEASE={release} swarmnet stack deploy -q -c blog.yaml blog";
-
     public async Task InstallAsync()
     {
         await File.WriteAllTextAsync($"{site.Lab.ProjectOf(Site.ProjectHost)}/install.php", Installer);
-        await site.EnsureAsync(Deploy(0));
+        await site.EnsureAsync(Deploy);
         var password = await site.ReadAsync("swarmnet exec -i blog_wordpress php8.4 <install.php");
         var authority = string.Join('\n', await site.ReadAsync("swarmnet certificate ca"));
         _clients = [.. Site.Hosts.Select(host => CreateClient(host, authority, password[0]))];

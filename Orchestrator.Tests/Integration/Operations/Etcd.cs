@@ -6,6 +6,7 @@ namespace Orchestrator.Tests.Integration.Operations;
 internal sealed class Etcd(Site site) : IDisposable
 {
     public const string Service = "kv_etcd";
+    public const string Deploy = "RELEASE=$(date +%s) swarmnet stack deploy -q -c kv.yaml -c kv.override.yaml kv";
     public const string VolumeTemplate = "'etcd-data-{{.Task.Slot}}'";
 
     public static readonly string[] Volumes = ["etcd-data-1", "etcd-data-2", "etcd-data-3"];
@@ -16,9 +17,6 @@ internal sealed class Etcd(Site site) : IDisposable
 
     /// <summary>The writes that every member is known to have. An acknowledgement needs only two members.</summary>
     public ImmutableHashSet<int> Replicated { get; private set; } = [];
-
-    public static string Deploy(int release) =>
-        $"RELEASE={release} swarmnet stack deploy -q -c kv.yaml -c kv.override.yaml kv";
 
     public Task WriteAsync(int number) =>
         PostAsync(Site.Hosts[number % Site.Hosts.Length], "put", $$"""{"key":"{{number:D8}}"}""");

@@ -42,7 +42,7 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
         await site.EnsureAsync($"swarmnet image push -q --input '{images}'");
         await site.EnsureAsync($"cp '{root}'/Orchestrator.Tests/Testdata/operations/* . "
             + $"&& cp '{root}/samples/etcd/compose.yaml' kv.yaml && date +%N >password && date +%N >salt");
-        await Task.WhenAll(blog.InstallAsync(), site.EnsureAsync(Etcd.Deploy(0)));
+        await Task.WhenAll(blog.InstallAsync(), site.EnsureAsync(Etcd.Deploy));
         await _backups.SetPoliciesAsync();
     }
 
