@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Orchestrator.Api.Tasks;
 using Orchestrator.Cli;
 using Orchestrator.Cli.Commands;
 using Orchestrator.Store;
@@ -48,6 +49,15 @@ public sealed class SuggestedCommandTests
         var task = host.State.In("").Tasks.Values.Single();
         await host.ApplyAsync(Change.Update(task with { Status = task.Status with { Error = "run swarmnet volume reset data" } }));
         Assert.That((await host.RunLineAsync("-n blue node ps node2")).Out, Does.Contain("swarmnet --namespace default volume reset data"));
+    }
+
+    [Test]
+    public async Task Exec_without_a_running_task_suggests_a_complete_command([Values(0, 1)] int replicas)
+    {
+        await using var shop = await Volumes.CommandCluster.StartAsync();
+        await shop.DeployAsync($"db: deploy: {{replicas: {replicas}, placement: {{constraints: [node.id==none]}}}}");
+        Assert.That(() => TaskTargets.Find(shop.Cluster.State, replicas == 0 ? "shop_db" : "shop_db.1"),
+            Throws.Exception.Message.EndsWith("service ps shop_db\""));
     }
 
     [Test]

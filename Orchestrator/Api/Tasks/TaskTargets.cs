@@ -26,12 +26,20 @@ internal static class TaskTargets
             .ThenBy(task => task.Slot)
             .ThenBy(task => task.Key, StringComparer.Ordinal)
             .FirstOrDefault()
-        ?? throw ApiException.Conflict($"{text} has no running task: check its state with \"swarmnet service ps\"");
+        ?? throw NotRunning(state, text);
 
     public static string NameOf(StateSnapshot state, ServiceTask task) =>
         state.Services.GetValueOrDefault(task.ServiceId.Value) is { } service
             ? TaskMapper.NameOf(service.Spec, task)
             : task.Key;
+
+    private static ApiException NotRunning(StateSnapshot state, string text)
+    {
+        var service = Candidates(state, text).Select(task => state.Service(task.ServiceId)).FirstOrDefault()
+            ?? state.ServiceNamed(text);
+        var command = service is null ? "swarmnet service ls" : $"swarmnet service ps {service.Spec.Name}";
+        return ApiException.Conflict($"{text} has no running task: check its state with \"{command}\"");
+    }
 
     private static IEnumerable<ServiceTask> WithContainer(StateSnapshot state, List<ServiceTask> tasks, string name)
     {
