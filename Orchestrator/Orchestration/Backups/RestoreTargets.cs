@@ -1,3 +1,4 @@
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Model;
 using Orchestrator.Orchestration.Moves;
 using Orchestrator.Scheduling;
@@ -53,8 +54,25 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
             return $"node {host} is drained: choose another one with --node";
         if (!node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
             return $"the runtime of node {host} has no volumes";
+        if (Array.Find(Services, service => IsAtReplicaLimit(service, node)) is { } spread)
+            return $"node {host} has reached the --replicas-max-per-node of service {spread.Spec.Name}: raise it, "
+                + "or use another node";
         return Array.Find(Services, service => !PlacementFit.Allows(node, service.Spec)) is { } user
             ? $"the constraints of service {user.Spec.Name} exclude node {host}: change them, or choose another node"
             : null;
+    }
+
+    /// <summary>Other replicas fill the node, so the volume's own replica could not start on a copy there.</summary>
+    private bool IsAtReplicaLimit(Service service, Node node)
+    {
+        var limit = service.Spec.Template.Placement?.MaxReplicasPerNode ?? 0;
+        if (limit == 0 || BackupCatalog.ActiveCopies(state, space, volume).Any(copy => copy.NodeId == node.Id))
+            return false;
+        var name = EngineNames.Of(space, volume);
+        var others = state.TasksOn(node.Id).Values
+            .Where(task => task.ServiceId == service.Id && task.Desired <= TaskState.Running)
+            .Select(task => task.Slot).Distinct()
+            .Count(slot => !VolumeMounts.Of(service.Spec, service.Id, slot).Any(mount => mount.Name == name));
+        return (ulong)others >= limit;
     }
 }
