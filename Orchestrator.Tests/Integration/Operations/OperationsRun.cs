@@ -60,6 +60,9 @@ internal sealed class OperationsRun(Site site, Blog blog, Etcd etcd)
             return await administrator.PerformAsync(operation);
         }));
         await Task.WhenAll(outcomes, faults.InjectAsync(round.Fault));
+        // An overlapping rollback may have returned to the spec with 0 replicas.
+        if (round.Operations.Any(operation => operation.Kind == OperationKind.Scale))
+            await site.EnsureAsync("swarmnet service scale -d blog_wordpress=2 blog_db=1");
         await SettleAsync();
         foreach (var (operation, succeeded) in round.Operations.Zip(await outcomes))
             if (!succeeded)
