@@ -16,7 +16,7 @@ for commit in "${releases[@]}"; do
   if [[ ! -x $cache/$commit ]]; then
     git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "no commit $commit: its upgrade is not tested"; continue; }
     echo "building the released version $commit"
-    git archive --prefix "$commit/" $commit | tar x -C "$work"
+    git archive --prefix "$commit/" "$commit" | tar x -C "$work"
     # Neither compiled ahead of time nor trimmed: that would take longer than the tests that run it.
     dotnet publish "$work/$commit/Orchestrator" -c Release -r linux-x64 -o "$work/$commit/out" -v q \
       -p:RunAnalyzers=false -p:PublishAot=false -p:PublishTrimmed=false -p:PublishReadyToRun=false \

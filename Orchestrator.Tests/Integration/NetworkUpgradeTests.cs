@@ -3,7 +3,7 @@ using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Integration;
 
-/// <summary>Traffic between nodes of the last release and of this version. Host I runs the service webI.</summary>
+/// <summary>Traffic between nodes of version 0.2 and of this version. Host I runs the service webI.</summary>
 [TestFixture("docker"), TestFixture("process", Category = "Long")]
 [Category("Lab"), NonParallelizable]
 internal sealed class NetworkUpgradeTests(string runtime)
