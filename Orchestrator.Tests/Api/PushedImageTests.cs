@@ -1,9 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orchestrator.Api;
 using Orchestrator.Api.Doctor;
-using Orchestrator.Api.Images;
 using Orchestrator.Api.Services;
 using Orchestrator.Leader;
 using Orchestrator.Leader.Images;

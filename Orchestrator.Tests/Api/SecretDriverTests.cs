@@ -1,5 +1,3 @@
-using Orchestrator.Api;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;

@@ -1,4 +1,3 @@
-using Orchestrator.Api.Quotas;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Orchestration;

@@ -3,7 +3,6 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Orchestrator.Api.Autoscaling;
 using Orchestrator.Leader.Autoscaling;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;

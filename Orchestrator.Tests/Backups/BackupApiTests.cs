@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Orchestrator.Api;
-using Orchestrator.Api.VolumeBackups;
 using Orchestrator.Model;
 using Orchestrator.Orchestration.Backups;
 using Orchestrator.Store;

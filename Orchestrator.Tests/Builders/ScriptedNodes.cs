@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
-using Orchestrator.Api;
 using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Serialization;

@@ -1,6 +1,4 @@
 using System.Text.RegularExpressions;
-using Orchestrator.Leader.Backups;
-using Orchestrator.Orchestration.Moves;
 
 namespace Orchestrator.Tests.Rules;
 

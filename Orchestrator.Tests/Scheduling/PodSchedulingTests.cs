@@ -1,5 +1,4 @@
 using Orchestrator.Allocation.Volumes;
-using Orchestrator.Api.Images;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Model.Words;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Orchestrator.Orchestration.Backups;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 

@@ -2,8 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Agents.Volumes;
-using Orchestrator.Api;
-using Orchestrator.Api.Volumes.Moves;
 using Orchestrator.Leader;
 using Orchestrator.Leader.Moves;
 using Orchestrator.Model;

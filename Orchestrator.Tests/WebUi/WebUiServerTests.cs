@@ -4,7 +4,6 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orchestrator.Api;
 using Orchestrator.Configuration;
 using Orchestrator.Hosting;
 using Orchestrator.Infrastructure;

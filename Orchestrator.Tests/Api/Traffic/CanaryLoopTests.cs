@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Allocation.Domains;
 using Orchestrator.Api.Services.Specs;
-using Orchestrator.Api.Traffic;
 using Orchestrator.Leader.Traffic;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;

@@ -1,4 +1,3 @@
-using Orchestrator.Api.Autoscaling;
 using Orchestrator.Leader.Autoscaling;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;

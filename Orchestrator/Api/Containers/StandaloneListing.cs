@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Api.Engines;
 using Orchestrator.Leader.Containers;
-using Orchestrator.Model;
 using Orchestrator.Model.Words;
 using Orchestrator.Orchestration.Containers;
 using Orchestrator.Store;
