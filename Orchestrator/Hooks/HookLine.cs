@@ -1,5 +1,4 @@
 using Orchestrator.Api.Events;
-using Orchestrator.Api.Http;
 using Orchestrator.Model;
 using Orchestrator.Plugins;
 using Orchestrator.Primitives;
@@ -108,8 +107,8 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
 
     private static Func<ClusterEvent, bool> FilterOf(Hook hook)
     {
-        var filter = new EventFilter(ListFilters.Of(hook.Filters, EventFilter.Keys), tasks: true);
+        var filter = new EventFilter(FilterSet.OfPairs(hook.Filters), tasks: true);
         return one => hook.Events.Any(pattern => EventPattern.Fits(pattern, one))
-            && (hook.Filters.IsEmpty || filter.Fits(EventStream.Write(one)));
+            && (hook.Filters.IsEmpty || filter.Fits(EventMapper.Write(one)));
     }
 }

@@ -13,8 +13,8 @@ internal sealed record HookMessage(string Id, byte[] Body)
 
     public static HookMessage Of(ClusterEvent one, ClusterId cluster)
     {
-        var isGap = one.Type == EventStream.Daemon;
-        var data = isGap ? EventStream.Gap(one.At) : EventStream.Write(one);
+        var isGap = one.Type == EventMapper.Daemon;
+        var data = isGap ? EventMapper.Gap(one.At) : EventMapper.Write(one);
         var id = isGap ? $"until-{one.Place}" : $"{one.Place}";
         return new HookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto
         {

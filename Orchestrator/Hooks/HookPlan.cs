@@ -204,11 +204,11 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     /// <summary>Stands for all that is not kept any more.</summary>
     private ClusterEvent Gap() => new()
     {
-        Place = log.Forgotten, At = log.ForgottenAt, Type = EventStream.Daemon, Action = "history",
+        Place = log.Forgotten, At = log.ForgottenAt, Type = EventMapper.Daemon, Action = "history",
         Subject = "swarmnet",
     };
 
-    private static bool IsGap(ClusterEvent one) => one.Type == EventStream.Daemon;
+    private static bool IsGap(ClusterEvent one) => one.Type == EventMapper.Daemon;
 
     /// <summary>A gap grows while it waits.</summary>
     private static bool IsSame(HookDelivery? before, ClusterEvent one) => before is not null

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using NATS.Client.Core;
-using Orchestrator.Api.Webhooks;
 using Orchestrator.Model;
 
 namespace Orchestrator.Hooks;
@@ -18,7 +17,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     private static readonly HookAnswer NotAnAcknowledgement =
         HookAnswer.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
 
-    private readonly ImmutableArray<Uri> _servers = NatsValidator.Servers(hook.Url);
+    private readonly ImmutableArray<Uri> _servers = NatsAddress.Servers(hook.Url);
     private NatsLink? _link;
     private int _current;
 

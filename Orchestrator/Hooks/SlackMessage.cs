@@ -50,8 +50,8 @@ internal static class SlackMessage
 
     private static string TextOf(ClusterEvent one)
     {
-        var attributes = one.Type == EventStream.Daemon
-            ? EventStream.Gap(one.At).Actor.Attributes
+        var attributes = one.Type == EventMapper.Daemon
+            ? EventMapper.Gap(one.At).Actor.Attributes
             : one.Attributes;
         string[] lines =
         [

@@ -80,7 +80,7 @@ internal sealed class EventEndpoints(ApiContext context)
 
     private static bool IsWithin(EventDto one, DateTimeOffset? since, DateTimeOffset? until) =>
         (since is null || one.TimeNano >= Wire.Nanoseconds(since.Value - DateTimeOffset.UnixEpoch))
-        && (until is null || one.Type == EventStream.Daemon
+        && (until is null || one.Type == EventMapper.Daemon
             || one.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
 
     /// <summary>Cancelled at that moment; never when there is none.</summary>

@@ -1,12 +1,12 @@
 using Orchestrator.Api.Contracts;
-using Orchestrator.Api.Http;
+using Orchestrator.Primitives;
 using Orchestrator.Store;
 
 namespace Orchestrator.Api.Events;
 
 /// <summary>Which events a client wants: all keys must fit, for each key one of its values.</summary>
 /// <param name="tasks">also of tasks, which Docker has none of: its clients get them only when they name them</param>
-internal sealed class EventFilter(ListFilters filters, bool tasks)
+internal sealed class EventFilter(FilterSet filters, bool tasks)
 {
     private const string Task = "task";
 
@@ -22,7 +22,7 @@ internal sealed class EventFilter(ListFilters filters, bool tasks)
         && filters.Any("type", type => type == one.Type)
         && filters.Any("event", action => action == one.Action)
         && filters.Any("scope", scope => scope == one.Scope)
-        && (one.Type == EventStream.Daemon
+        && (one.Type == EventMapper.Daemon
             || (filters.Labels("label", one.Actor.Attributes)
                 && Kinds.All(kind => filters.Any(kind, value => kind == one.Type
                     ? Names(value, one.Actor)

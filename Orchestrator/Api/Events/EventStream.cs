@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
-using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Model;
 using Orchestrator.Store;
@@ -10,9 +8,6 @@ namespace Orchestrator.Api.Events;
 /// <summary>The cluster's events as clients get them.</summary>
 internal static class EventStream
 {
-    /// <summary>The type of what is about no object of the cluster.</summary>
-    public const string Daemon = "daemon";
-
     /// <summary>
     /// Those behind that place, and then each as it comes. Where some are not kept any more, an event says so, with the
     /// time from which on there are all.
@@ -27,39 +22,16 @@ internal static class EventStream
             var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
                 ?? DateTimeOffset.MinValue;
             List<EventDto> next =
-                [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace, since)).Select(Write)];
+                [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace, since)).Select(EventMapper.Write)];
             if (log.Forgotten.IsBehind(place))
-                next.Insert(0, Gap(log.ForgottenAt));
+                next.Insert(0, EventMapper.Gap(log.ForgottenAt));
             place = EventPlace.Behind(change.Snapshot.Index);
             if (next.Count > 0)
                 yield return next;
         }
     }
 
-    public static EventDto Write(ClusterEvent one) => Write(
-        one.Type, one.Action, one.At, new EventActorDto { Id = one.Subject, Attributes = one.Attributes },
-        one.Place.ToString());
-
-    /// <summary>Says that nothing is known of what happened until then.</summary>
-    public static EventDto Gap(DateTimeOffset from) => Write(Daemon, "history", from, new EventActorDto
-    {
-        Id = "swarmnet",
-        Attributes = StringMap.Empty.Add("message", string.Create(CultureInfo.InvariantCulture,
-            $"events until {from.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} are no longer retained")),
-    }, place: null);
-
     private static bool IsVisible(ClusterEvent one, string space, DateTimeOffset since) =>
         one.Type == StoredKinds.Nodes.Name
         || (one.At >= since && one.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space);
-
-    private static EventDto Write(string type, string action, DateTimeOffset at, EventActorDto actor, string? place) =>
-        new()
-        {
-            Type = type,
-            Action = action,
-            Actor = actor,
-            Time = at.ToUnixTimeSeconds(),
-            TimeNano = Wire.Nanoseconds(at - DateTimeOffset.UnixEpoch),
-            Place = place,
-        };
 }

@@ -26,7 +26,7 @@ internal static class EventWebhookValidator
         foreach (var pattern in hook.Events)
             if (EventPattern.ProblemOf(pattern) is { } problem)
                 throw ApiException.Bad($"Events: {problem}");
-        ListFilters.Of(hook.Filters, EventFilter.Keys);
+        ListFilters.Validate(hook.Filters, EventFilter.Keys);
         if (hook.Target != HookTarget.Http && hook.Secret.Length > 0)
             throw ApiException.Bad("Secret: events for NATS, Slack and plugins are not signed: remove the secret");
         if (hook.Target == HookTarget.Http && !SigningSecret.IsOne(hook.Secret))

@@ -9,7 +9,6 @@ namespace Orchestrator.Api.Webhooks;
 /// <summary>Checks the settings of a webhook for NATS. No message quotes a credential.</summary>
 internal static partial class NatsValidator
 {
-    private const int DefaultPort = 4222;
     private const int MaxServers = 10;
     private const int MaxSubject = 200;
 
@@ -71,7 +70,7 @@ internal static partial class NatsValidator
             throw ApiException.Bad("Url: expected comma-separated servers such as nats://HOST:4222 or tls://HOST:4222");
         if (url.PathAndQuery.Length > 1 || url.Fragment.Length > 0)
             throw ApiException.Bad("Url: a NATS server has no path: set the subject with --nats-subject");
-        return url.Port < 0 ? new UriBuilder(url) { Port = DefaultPort }.Uri : url;
+        return NatsAddress.WithPort(url);
     }
 
     private static bool IsCreds(string text)
