@@ -8,7 +8,7 @@
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
 #
-# api: also compares creates by a user with those on the socket of the last release (scripts/build-releases.sh), or of
+# api: also compares creates by a user with those on the socket of the last release (scripts/testing/build-releases.sh), or of
 # the binary in SWARMNET_BENCH_BASELINE.
 #
 # autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/benchmarks.md.
@@ -93,13 +93,13 @@ for name in "${names[@]}"; do
       cat "$log" >&2
       grep -q '^ *Passed ' "$log" || { echo "bench.sh: micro ran no benchmark" >&2; exit 1; }
       continue ;;
-    raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/need-packages.sh etcd-server ||
+    raft) [ "${SWARMNET_BENCH_PEERS:-}" = 0 ] || command -v etcd >/dev/null || scripts/testing/need-packages.sh etcd-server ||
       echo "bench.sh: etcd-server could not be installed: raft runs without it" >&2 ;;
-    gateway) scripts/need-packages.sh nginx-light caddy nghttp2-client ;;
+    gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;
     start | lifecycle | network | access | images | activation)
-      scripts/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
-      command -v dockerd >/dev/null || scripts/need-packages.sh docker.io
-      [ "$name" != network ] || scripts/need-packages.sh iperf3
+      scripts/testing/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
+      command -v dockerd >/dev/null || scripts/testing/need-packages.sh docker.io
+      [ "$name" != network ] || scripts/testing/need-packages.sh iperf3
       # The lab would fall back to the machine's engine, whose results are not comparable.
       [ -n "${DOCKERD:-}" ] || scripts/lab-cache engine >/dev/null ;;
   esac

@@ -62,8 +62,8 @@ make_deb() { # make_deb ARCH PROGRAM CONTENTS
   local root=$work/deb-$1 script
   into_place "$2" "$3" "$root"
   install -d "$root/DEBIAN"
-  sed "s/@VERSION@/$version/; s/@ARCH@/$1/; s/@SIZE@/$(du -sk "$root" | cut -f1)/" scripts/debian/control >"$root/DEBIAN/control"
-  for script in preinst postinst prerm postrm; do install -m 755 scripts/debian/$script "$root/DEBIAN/$script"; done
+  sed "s/@VERSION@/$version/; s/@ARCH@/$1/; s/@SIZE@/$(du -sk "$root" | cut -f1)/" scripts/packaging/debian/control >"$root/DEBIAN/control"
+  for script in preinst postinst prerm postrm; do install -m 755 scripts/packaging/debian/$script "$root/DEBIAN/$script"; done
   (cd "$root" && find usr lib -type f -print0 | sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
   dpkg-deb --root-owner-group -Zxz --build "$root" "$packages/swarmnet_${version}_$1.deb" >/dev/null
 }
@@ -84,7 +84,7 @@ for arch in "$@"; do
   [ -n "$published" ] || scripts/publish.sh --arch "$arch"
   program=$PWD/artifacts/swarmnet-$arch/swarmnet
   [ "$arch" != "$own" ] || program=$PWD/artifacts/swarmnet/swarmnet
-  scripts/sbom.py "$version" "$arch" "$program" >"$work/$arch.spdx.json"
+  scripts/packaging/sbom.py "$version" "$arch" "$program" >"$work/$arch.spdx.json"
   make_deb "$arch" "$program" "$work/$arch.spdx.json"
   make_archive "$arch" "$program" "$work/$arch.spdx.json"
 done

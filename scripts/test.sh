@@ -93,9 +93,9 @@ install_prerequisites() {
     prometheus nats-server chromium-headless-shell openssh-server wireguard-go wireguard-tools zsh fish shellcheck pyflakes3 mypy)
   command -v npm >/dev/null || packages+=(npm)
   [[ $tier != long ]] || packages+=(debootstrap etcd-server etcd-client zookeeper python3-kazoo)
-  scripts/need-packages.sh "${packages[@]}" || return
+  scripts/testing/need-packages.sh "${packages[@]}" || return
   # Ahead of the tests, whose timeouts leave no room for downloads.
-  if command -v npm >/dev/null; then scripts/oidc-provider/install.sh || return; fi
+  if command -v npm >/dev/null; then scripts/testing/oidc-provider/install.sh || return; fi
   ((EUID != 0)) || { scripts/lab-cache engine && scripts/lab-cache images; } || return
   if ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache tools; fi
   if [[ $tier == long ]] && ((EUID == 0)) && command -v micromamba >/dev/null; then scripts/lab-cache consul; fi
@@ -132,7 +132,7 @@ run_all() {
   # time, most of which is in the last lane.
   step lint when_idle scripts/lint.sh &
   run_unit & local busy=($!)
-  { step released-builds scripts/build-releases.sh; run engines; run networks; } & busy+=($!)
+  { step released-builds scripts/testing/build-releases.sh; run engines; run networks; } & busy+=($!)
   await_native_build
   wait "${busy[@]}"
   run labs & busy=($!)
@@ -146,17 +146,17 @@ run_all() {
 }
 
 # Not a test in a lane, because it downloads Debian's packages.
-try_package() { scripts/package.sh --published && scripts/try-package.sh artifacts/packages/*.deb; }
+try_package() { scripts/package.sh --published && scripts/machines/try-package.sh artifacts/packages/*.deb; }
 
 run_long() {
-  step raft-seeds scripts/simulate.sh --seeds 20000
+  step raft-seeds scripts/simulation/simulate.sh --seeds 20000
   step chaos scripts/chaos.sh
   step chaos-rounds scripts/chaos.sh --peer swarmnet --minutes 1
   step benchmarks scripts/bench.sh --smoke
   step package-installation try_package
-  step git-installation scripts/try-package.sh "$PWD"
-  step machine-commands scripts/try-machine-commands.sh "$SWARMNET_BINARY"
-  step machines scripts/try-machines.sh "$SWARMNET_BINARY"
+  step git-installation scripts/machines/try-package.sh "$PWD"
+  step machine-commands scripts/machines/try-machine-commands.sh "$SWARMNET_BINARY"
+  step machines scripts/machines/try-machines.sh "$SWARMNET_BINARY"
 }
 
 count() { # count COUNTER [LANE]
@@ -168,7 +168,7 @@ report() {
   local name passed failed skipped
   passed=$(count passed) failed=$(($(count executed) - passed)) skipped=$(($(count total) - $(count executed)))
   echo "slowest fixtures:"
-  scripts/slowest-fixtures.py $results/*/Orchestrator.Tests.xml || true
+  scripts/testing/slowest-fixtures.py $results/*/Orchestrator.Tests.xml || true
   echo "$SECONDS s in all"
   grep -h -A5 'outcome="NotExecuted"' $results/*.trx | sed -nE 's/.*<Message>([^<]*).*/skipped: \1/p' |
     sort | uniq -c || true
@@ -205,7 +205,7 @@ required_step build dotnet build Orchestrator.Tests -c Release -v q
 [[ $tier == sample ]] || wait "$prerequisites"
 if [[ -n $filter ]]; then
   [[ $tier == sample ]] || await_native_build
-  if filter_needs_releases; then required_step released-builds scripts/build-releases.sh; fi
+  if filter_needs_releases; then required_step released-builds scripts/testing/build-releases.sh; fi
   run filtered
 elif [[ $tier == sample ]]; then
   run smoke &

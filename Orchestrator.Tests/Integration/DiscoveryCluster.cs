@@ -84,7 +84,7 @@ internal sealed class DiscoveryCluster : IAsyncDisposable
         const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         var plugins = Directory.CreateDirectory(_directory.Child("plugins"), OwnerOnly);
         var folder = Directory.CreateDirectory(Path.Combine(plugins.FullName, name), OwnerOnly);
-        foreach (var file in new DirectoryInfo($"{Programs.RepositoryRoot}/examples/plugins/{name}").GetFiles())
+        foreach (var file in new DirectoryInfo($"{Programs.RepositoryRoot}/samples/plugins/{name}").GetFiles())
             file.CopyTo(Path.Combine(folder.FullName, file.Name)).UnixFileMode = OwnerOnly;
     }
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration;
 
-/// <summary>The binary of a released version, as <c>scripts/build-releases.sh</c> builds it from the history.</summary>
+/// <summary>The binary of a released version, as <c>scripts/testing/build-releases.sh</c> builds it.</summary>
 internal static class ReleasedVersion
 {
     /// <summary>The first release: it has no networks, and reads format 4 of the log.</summary>
@@ -17,7 +17,7 @@ internal static class ReleasedVersion
     {
         var program = Path.Combine(Programs.RepositoryRoot, "artifacts", "released", commit, "swarmnet");
         if (!File.Exists(program))
-            Assert.Ignore($"needs {program}: scripts/build-releases.sh builds it where the clone has that commit");
+            Assert.Ignore($"needs {program}: scripts/testing/build-releases.sh builds it from the git history");
         return program;
     }
 }

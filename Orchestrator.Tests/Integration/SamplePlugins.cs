@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration;
 
-/// <summary>A plugin directory with copies of samples from <c>examples/plugins</c>.</summary>
+/// <summary>A plugin directory with copies of samples from <c>samples/plugins</c>.</summary>
 internal sealed class SamplePlugins : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -15,7 +15,7 @@ internal sealed class SamplePlugins : IDisposable
         foreach (var name in names)
         {
             var folder = Directory.CreateDirectory(Path.Combine(_root.FullName, name), OwnerOnly);
-            foreach (var file in new DirectoryInfo(Path.Combine(Programs.RepositoryRoot, "examples/plugins", name)).GetFiles())
+            foreach (var file in new DirectoryInfo(Path.Combine(Programs.RepositoryRoot, "samples/plugins", name)).GetFiles())
                 file.CopyTo(Path.Combine(folder.FullName, file.Name)).UnixFileMode = OwnerOnly;
         }
     }

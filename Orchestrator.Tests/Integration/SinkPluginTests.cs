@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Integration;
 /// <summary>The sample sink under real daemons.</summary>
 internal sealed class SinkPluginTests
 {
-    private static readonly string[] WithSamples = ["--plugin-dir", Path.Combine(Programs.RepositoryRoot, "examples/plugins")];
+    private static readonly string[] WithSamples = ["--plugin-dir", Path.Combine(Programs.RepositoryRoot, "samples/plugins")];
 
     private DirectoryInfo _output = null!;
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Tests.Rules;
 
-/// <summary>The deliberate bugs of <c>scripts/mutations.sh</c> are for the code as it is.</summary>
+/// <summary>The deliberate bugs of <c>scripts/simulation/mutations.sh</c> are for the code as it is.</summary>
 public sealed class MutationTests
 {
     private static readonly string Folder = Path.Combine(SourceTree.RootDirectory, "Orchestrator.Tests/Testdata/mutations");

@@ -23,9 +23,10 @@ internal sealed class OidcLoginTests
     public async Task StartAsync()
     {
         if (!File.Exists(Path.Combine(Programs.RepositoryRoot, "artifacts/oidc-provider/installed.json")))
-            Assert.Ignore("needs scripts/oidc-provider/install.sh");
+            Assert.Ignore("needs scripts/testing/oidc-provider/install.sh");
         _browser = await PageBrowser.StartAsync();
-        _provider = Process.Start(new ProcessStartInfo("node", [Path.Combine(Programs.RepositoryRoot, "scripts/oidc-provider/provider.mjs")])
+        var script = Path.Combine(Programs.RepositoryRoot, "scripts/testing/oidc-provider/provider.mjs");
+        _provider = Process.Start(new ProcessStartInfo("node", [script])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true,
         })!;

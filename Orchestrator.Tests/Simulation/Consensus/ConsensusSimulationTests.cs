@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Tests.Simulation.Consensus;
 
 /// <summary>
-/// The real cores in simulated worlds. <c>SEED=n</c> runs that world only. Many more seeds: <c>scripts/simulate.sh</c>.
+/// The real cores in simulated worlds. <c>SEED=n</c> runs that world only.
+/// Many more seeds: <c>scripts/simulation/simulate.sh</c>.
 /// </summary>
 [TestFixture(3)]
 [TestFixture(5)]

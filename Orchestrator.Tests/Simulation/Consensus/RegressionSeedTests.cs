@@ -2,7 +2,8 @@ namespace Orchestrator.Tests.Simulation.Consensus;
 
 /// <summary>
 /// Seeds that failed because of a bug in the core, and what the bug was. A change of the simulation makes other worlds of them: the bugs
-/// themselves are kept as patches in <c>Testdata/mutations</c>, and <c>scripts/mutations.sh</c> shows that they are still found.
+/// themselves are kept as patches in <c>Testdata/mutations</c>, and <c>scripts/simulation/mutations.sh</c>
+/// shows that they are still found.
 /// </summary>
 public sealed class RegressionSeedTests
 {

@@ -3,7 +3,7 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import Provider from '../../artifacts/oidc-provider/node_modules/oidc-provider/lib/index.js';
+import Provider from '../../../artifacts/oidc-provider/node_modules/oidc-provider/lib/index.js';
 
 const server = createServer().listen(0, '127.0.0.1');
 await once(server, 'listening');

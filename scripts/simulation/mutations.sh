@@ -4,13 +4,13 @@
 # are for the simulations of the control plane and of whole clusters, and those named data-… for that of volumes and
 # backups. These simulations are tests. The other patches are for the simulation of the consensus.
 #
-#   scripts/mutations.sh            all
-#   scripts/mutations.sh NAME…      some, named as the files without ".patch"
+#   scripts/simulation/mutations.sh            all
+#   scripts/simulation/mutations.sh NAME…      some, named as the files without ".patch"
 #
 # Says "caught after N seeds" or "NOT CAUGHT" for each. Exit code 1 when one was not caught, does not apply any more, or does not
 # compile: then the patch is mended, or the simulation is.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 root=$PWD
 patches=$root/Orchestrator.Tests/Testdata/mutations

@@ -3,13 +3,13 @@
 # vm2 is a worker and runs processes. Installs the last release, upgrades to this working tree, restarts the unit and
 # reboots. Needs root on Debian, x86-64, and an otherwise idle machine.
 #
-#   scripts/try-machines.sh [NEW [RELEASED]]    native binaries to package; those not given are built
+#   scripts/machines/try-machines.sh [NEW [RELEASED]]    native binaries to package; those not given are built
 #
 # KEEP=1 leaves the machines running for `scripts/vm ssh`.
 set -euo pipefail
 new=${1:+$(realpath -e "$1")}
 old=${2:+$(realpath -e "$2")}
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 released=e38a8a5 patience=300
 
 fail() { echo "try-machines.sh: $*" >&2; exit 1; }
@@ -82,7 +82,7 @@ finish() {
 
 ((EUID == 0)) || fail "must run as root"
 ! scripts/vm client true 2>/dev/null || fail "machines are up already; run: scripts/vm down"
-scripts/need-packages.sh mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2 curl
+scripts/testing/need-packages.sh mmdebstrap qemu-system-x86 e2fsprogs openssh-client iproute2 curl
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

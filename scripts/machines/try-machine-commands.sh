@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Tests `swarmnet machine` against two fresh Debian machines with systemd and sshd (scripts/lab-boot), whose packages
+# Tests `swarmnet machine` against two fresh Debian machines with systemd and sshd (lab-boot), whose packages
 # come from a local repository. Needs root on Debian, x86-64.
 #
-#   scripts/try-machine-commands.sh NEW [RELEASED]   self-contained binaries; default: e38a8a5 from build-releases.sh
+#   try-machine-commands.sh NEW [RELEASED]   self-contained binaries; default: e38a8a5 from build-releases.sh
 #
 # CLIENT names another program for the commands, which then install NEW with --binary. KEEP=1 leaves the lab running.
 set -euo pipefail
 new=$(realpath -e "${1:?usage: try-machine-commands.sh NEW [RELEASED]}")
 old=${2:+$(realpath -e "$2")}
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 released=e38a8a5 client=${CLIENT:-$new} password='two words $"'
 old=${old:-$PWD/artifacts/released/$released/swarmnet}
 export LAB_ID=${LAB_ID:-mach} LAB_NET=10.99.0
@@ -17,7 +17,7 @@ home=$LAB/laptop
 
 fail() { echo "try-machine-commands.sh: $*" >&2; exit 1; }
 step() { echo "== $SECONDS s: $*"; }
-on() { scripts/lab-boot run "$@"; }
+on() { scripts/machines/lab-boot run "$@"; }
 get() { scripts/lab client curl -fsS -m 10 --noproxy '*' "http://$LAB_NET.$1:8080/start"; }
 
 swarmnet() { # on a computer without a daemon; the first ssh in its PATH has the lab's configuration
@@ -56,7 +56,7 @@ prepare() {
   chmod +x "$home/ssh"
   printf '%s\n' 'Host second' "HostName $LAB_NET.2" 'Port 2222' 'User root' 'Host *' "IdentityFile $home/key" \
     'IdentityAgent none' "UserKnownHostsFile $home/known" 'StrictHostKeyChecking accept-new' >"$home/config"
-  for i in 1 2; do scripts/lab-boot create $i; done
+  for i in 1 2; do scripts/machines/lab-boot create $i; done
   root=$LAB/1/root
   chroot "$root" useradd -m -G sudo -s /usr/bin/tcsh admin
   chroot "$root" chpasswd <<<"admin:$password"
@@ -66,7 +66,7 @@ prepare() {
   root=$LAB/2/root
   install -D -m 644 "$home/key.pub" "$root/root/.ssh/authorized_keys"
   echo 'Port 2222' >"$root/etc/ssh/sshd_config.d/lab.conf"
-  for i in 1 2; do scripts/lab-boot start $i; done
+  for i in 1 2; do scripts/machines/lab-boot start $i; done
 }
 
 load_image() {
@@ -139,9 +139,9 @@ finish() {
 }
 
 ((EUID == 0)) || fail "must run as root"
-[[ -x $old ]] || fail "$old does not exist; run scripts/build-releases.sh"
+[[ -x $old ]] || fail "$old does not exist; run scripts/testing/build-releases.sh"
 [[ ! -e $LAB ]] || fail "$LAB exists; run: LAB_ID=$LAB_ID scripts/lab down"
-scripts/need-packages.sh openssh-client busybox-static iproute2 nftables curl
+scripts/testing/need-packages.sh openssh-client busybox-static iproute2 nftables curl
 scripts/lab-cache debian >/dev/null
 
 step boot

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs the OpenID Connect provider that OidcLoginTests uses into artifacts/oidc-provider. Needs npm.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
-config=scripts/oidc-provider output=artifacts/oidc-provider
+cd "$(dirname "$0")/../../.."
+config=scripts/testing/oidc-provider output=artifacts/oidc-provider
 cmp -s $config/package-lock.json $output/installed.json && exit
 mkdir -p $output
 cp $config/package{,-lock}.json $output

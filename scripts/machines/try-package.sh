@@ -3,8 +3,8 @@
 # is no systemd), runs a service until it answers, installs once more while the task goes on, and removes everything.
 # Needs root, debootstrap, curl, and the network for Debian's own packages; ends with 3 when there is no clean Debian.
 #
-#   scripts/try-package.sh artifacts/packages/swarmnet_*_amd64.deb    a package, without .NET
-#   scripts/try-package.sh ADDRESS        git clone ADDRESS swarmnet && swarmnet/scripts/install.sh, with this machine's SDK
+#   scripts/machines/try-package.sh artifacts/packages/swarmnet_*_amd64.deb    a package, without .NET
+#   scripts/machines/try-package.sh ADDRESS        git clone ADDRESS swarmnet && swarmnet/scripts/install.sh, with this machine's SDK
 set -euo pipefail
 fail() { echo "try-package.sh: $1" >&2; exit 1; }
 [ $# = 1 ] || { echo "usage: try-package.sh PACKAGE.deb|GIT-ADDRESS" >&2; exit 2; }
@@ -19,7 +19,7 @@ if [ "${TRY_PACKAGE_ROOT:-}" = "" ]; then
   else
     with=gcc,libc6-dev,libicu72,libssl3,ca-certificates
   fi
-  mirror=$("$(dirname "$0")/lab-cache" mirror)
+  mirror=$("$(dirname "$0")/../lab-cache" mirror)
   debootstrap --variant=minbase --include=$with bookworm "$root" "$mirror" >"$root.log" 2>&1 ||
     { tail "$root.log" >&2; echo "try-package.sh: no clean Debian could be made" >&2; exit 3; }
   if [ -f "$1" ]; then cp "$1" "$root/swarmnet.deb"; else git clone -q "$1" "$root/root/swarmnet"; fi

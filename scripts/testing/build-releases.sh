@@ -2,7 +2,7 @@
 # Builds the released versions from the history into artifacts/released, for the upgrade tests.
 # All clones of a user share the builds, in ~/.cache/swarmnet/released.
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/swarmnet/released
 
