@@ -47,6 +47,9 @@ public sealed record VolumeMoveDto
     /// <summary>Why the move waits, was interrupted or failed.</summary>
     public string? Message { get; set; }
 
+    /// <summary>Only in the response that starts the move.</summary>
+    public string? Warning { get; set; }
+
     /// <summary>The first pass copies everything, and later ones the changes.</summary>
     public int Pass { get; set; }
 
