@@ -107,21 +107,12 @@ internal sealed class DaemonRefusalTests
             Assert.Ignore("needs root to become another user");
         await using var daemon = await DaemonProcess.StartAsync();
         File.SetUnixFileMode(daemon.Scratch, (UnixFileMode)0b111_101_101);
-        var program = client == Client.Docker ? "/usr/bin/docker" : CopyOfSwarmnet(daemon);
+        var program = client == Client.Docker ? "/usr/bin/docker" : Programs.CopySwarmnet(new(daemon.Scratch));
         var refused = await Programs.RunAsync("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
             program, "--host", $"unix://{daemon.Socket}", "node", "ls");
         Assert.That(refused.ExitCode, Is.Not.Zero);
         Assert.That(refused.Errors, Does.Contain("ermission denied").And.Contain(daemon.Socket));
         Assert.That(refused.Output, Is.Empty);
-    }
-
-    /// <summary>Where everybody may read it: the build's own directory is perhaps not.</summary>
-    private static string CopyOfSwarmnet(DaemonProcess daemon)
-    {
-        var source = Path.GetDirectoryName(Programs.Swarmnet)!;
-        foreach (var file in Directory.EnumerateFiles(source, "swarmnet*"))
-            File.Copy(file, Path.Combine(daemon.Scratch, Path.GetFileName(file)));
-        return Path.Combine(daemon.Scratch, "swarmnet");
     }
 
     private static async Task RefusedAsync(DaemonSetup setup, int code, params string[] expected)

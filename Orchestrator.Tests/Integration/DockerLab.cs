@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration;
 /// <summary>
 /// A fixture with one real engine, and for each test a runtime on it that starts and ends without containers.
 /// </summary>
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 [NonParallelizable]
 public abstract class DockerLab
 {

@@ -26,7 +26,7 @@ internal sealed class GatewayLab : IAsyncDisposable
 
     public static async Task<GatewayLab> StartAsync()
     {
-        var binary = CopyBinary();
+        var binary = Programs.CopySwarmnet(Directory.CreateTempSubdirectory("swarmnet-binary-"));
         try
         {
             return new GatewayLab(
@@ -92,22 +92,5 @@ internal sealed class GatewayLab : IAsyncDisposable
     {
         await Cluster.DisposeAsync();
         Directory.Delete(Path.GetDirectoryName(_binary)!, recursive: true);
-    }
-
-    /// <summary>Into a directory that the proxy's user can read.</summary>
-    private static string CopyBinary()
-    {
-        var directory = Directory.CreateTempSubdirectory("swarmnet-binary-");
-        directory.UnixFileMode |= UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
-        var source = Path.GetDirectoryName(Programs.Swarmnet)!;
-        string[] files = File.Exists($"{Programs.Swarmnet}.dll")
-            ? [.. Directory.GetFiles(source, "*.dll"), .. Directory.GetFiles(source, "swarmnet.*.json"), Programs.Swarmnet]
-            : [Programs.Swarmnet];
-        foreach (var file in files)
-        {
-            var copy = new FileInfo(file).CopyTo(Path.Combine(directory.FullName, Path.GetFileName(file)));
-            copy.UnixFileMode |= UnixFileMode.OtherRead;
-        }
-        return Path.Combine(directory.FullName, Path.GetFileName(Programs.Swarmnet));
     }
 }

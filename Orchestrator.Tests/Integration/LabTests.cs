@@ -6,7 +6,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>The lab keeps its promises: hosts reach each other, can be cut off, and nothing is left of them.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 [NonParallelizable]
 public sealed class LabTests
 {

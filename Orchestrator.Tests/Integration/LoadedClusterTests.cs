@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Integration;
 /// <summary>Thirty tasks behind a published port that is asked all the time, at every host, whatever is done to them.</summary>
 [TestFixture(Client.Swarmnet)]
 [TestFixture(Client.Docker)]
-[Category("Lab"), Category("Long")]
+[Category("Lab"), Category("Quiet"), Category("Long")]
 [NonParallelizable]
 internal sealed class LoadedClusterTests(Client client)
 {

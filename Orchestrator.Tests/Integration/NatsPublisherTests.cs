@@ -13,6 +13,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>The publisher against a real nats-server.</summary>
+[Category("Component")]
 internal sealed class NatsPublisherTests
 {
     private static readonly ClusterId Cluster = new("cluster1");

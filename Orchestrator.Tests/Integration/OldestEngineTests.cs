@@ -24,7 +24,7 @@ internal sealed class OldestEngineTests
         (await cluster.RunAsync("service", "create", "--name", "web", "--no-resolve-image", "--network", "net",
             "--publish", "8080:80", "--config", "source=start,target=/start,mode=0755", "--update-monitor", "1s",
             "--mount", "source=data,target=/www/data", "nginx:latest", "/start")).Succeeded();
-        (await cluster.RunAsync("service", "update", "--force", "web")).Succeeded();
+        (await cluster.RunAsync("service", "update", "--force", "--update-monitor", "1s", "web")).Succeeded();
 
         await Eventually.Get("both starts in the volume, through the published port",
             () => lab.ClientAsync("curl", "-sSm5", $"http://{lab.Address(1)}:8080/data/starts"),

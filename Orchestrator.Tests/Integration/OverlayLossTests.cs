@@ -6,7 +6,7 @@ using Orchestrator.Tests.Builders;
 namespace Orchestrator.Tests.Integration;
 
 /// <summary>Clients of published services while tasks, daemons, engines, hosts and firewalls come and go.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Quiet")]
 [NonParallelizable]
 internal sealed partial class OverlayLossTests
 {

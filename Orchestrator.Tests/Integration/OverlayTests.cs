@@ -236,7 +236,8 @@ internal sealed class OverlayTests(string runtime)
         string[] often = ["-interval", "300ms", "-timeout", "3s", "-retries", "2"];
         string[] Ask(string question) =>
             [$"--{question}-http", ":80/", .. often.Select((word, at) => at % 2 == 0 ? $"--{question}{word}" : word)];
-        await _cluster.CreateWebAsync("probed", ["--replicas", "2", "--publish", "8607:80", .. Ask("ready")]);
+        await _cluster.CreateWebAsync(
+            "probed", ["--replicas", "2", "--update-monitor", "1s", "--publish", "8607:80", .. Ask("ready")]);
         var tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
         SignalAll(tasks[0].Pid, "STOP");
         await Eventually.Get("the reason", () => ErrorOfAsync(tasks[0]),

@@ -9,6 +9,7 @@ namespace Orchestrator.Tests.Integration;
 
 /// <summary>The ACME client against an independent CA on loopback.</summary>
 [NonParallelizable]
+[Category("Component")]
 public sealed class PebbleTests
 {
     [Test]

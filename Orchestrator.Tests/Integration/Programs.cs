@@ -30,6 +30,22 @@ internal static class Programs
 
     public static string RepositoryRoot { get; } = FindRoot();
 
+    /// <summary>Copies the binary under test, with the libraries of a managed build, for all users to run.</summary>
+    public static string CopySwarmnet(DirectoryInfo directory)
+    {
+        directory.UnixFileMode |= UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+        var source = Path.GetDirectoryName(Swarmnet)!;
+        string[] files = File.Exists($"{Swarmnet}.dll")
+            ? [.. Directory.GetFiles(source, "*.dll"), .. Directory.GetFiles(source, "swarmnet.*.json"), Swarmnet]
+            : [Swarmnet];
+        foreach (var file in files)
+        {
+            var copy = new FileInfo(file).CopyTo(Path.Combine(directory.FullName, Path.GetFileName(file)));
+            copy.UnixFileMode |= UnixFileMode.OtherRead;
+        }
+        return Path.Combine(directory.FullName, Path.GetFileName(Swarmnet));
+    }
+
     /// <summary>As a shell finds it; null when it is not installed.</summary>
     public static string? Find(string name) => ProgramPath.Find(
         name, Environment.GetEnvironmentVariable("PATH") ?? "", Environment.CurrentDirectory);

@@ -20,6 +20,7 @@ namespace Orchestrator.Tests.Integration;
 [TestFixture("debian")]
 [TestFixture("current", Category = "Long")]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Component")]
 internal sealed class ResticStreamTests(string version) : INodeStreams, IVolumeRuntime, IDisposable
 {
     private readonly TemporaryDirectory _root = new();

@@ -12,7 +12,8 @@ internal sealed class RevisionCommandsTests
     {
         _daemon = await DaemonProcess.StartAsync();
         await _daemon.InitAsync();
-        await ServiceAsync("create", "--quiet", "--name", "web", "--replicas", "3", "--update-monitor", "1s", "--env", "V=1", "sleep", "6000");
+        await ServiceAsync("create", "--quiet", "--name", "web", "--replicas", "3", "--update-monitor", "1s",
+            "--rollback-monitor", "1s", "--env", "V=1", "sleep", "6000");
     }
 
     [TearDown]

@@ -60,7 +60,9 @@ internal sealed class ServiceCommandsTests
     {
         (await _daemon.SwarmnetAsync(
             "service", "create", "-d", "--name", "c", "--constraint", "node.role == worker", "sleep", "6000")).Succeeded();
-        (await _daemon.SwarmnetAsync("service", "update", "--quiet", "--constraint-rm", "node.role==worker", "c")).Succeeded();
+        (await _daemon.SwarmnetAsync(
+            "service", "update", "--quiet", "--update-monitor", "1s", "--constraint-rm", "node.role==worker", "c"))
+            .Succeeded();
         Assert.That(await _daemon.Api.RunningAsync("c"), Has.Length.EqualTo(1), "it fits this manager now");
     }
 
@@ -71,7 +73,9 @@ internal sealed class ServiceCommandsTests
         (await _daemon.SwarmnetAsync(
             "service", "create", "--quiet", "--name", "slow", "--stop-grace-period", "100ms", "sh", "-c", Slow)).Succeeded();
         await UntilLoggedAsync("slow", "up", 1);
-        (await _daemon.SwarmnetAsync("service", "update", "--quiet", "--stop-grace-period", "50s", "slow")).Succeeded();
+        (await _daemon.SwarmnetAsync(
+            "service", "update", "--quiet", "--update-monitor", "1s", "--stop-grace-period", "50s", "slow"))
+            .Succeeded();
         await UntilLoggedAsync("slow", "up", 2);
         await UntilLoggedAsync("slow", "saved all", 1);
     }

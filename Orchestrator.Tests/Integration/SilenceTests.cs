@@ -6,6 +6,7 @@ namespace Orchestrator.Tests.Integration;
 /// <summary>A manager and a worker of a cluster as it is made, which notices a lost host in three seconds: alone on the
 /// machine, since it is about time.</summary>
 [NonParallelizable]
+[Category("Quiet")]
 internal sealed class SilenceTests
 {
     private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(3);

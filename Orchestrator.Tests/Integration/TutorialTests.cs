@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Integration;
 /// Runs each command of the tutorial on the host that its prompt names. The lab replaces the installation step, and its
 /// images replace Docker Hub.
 /// </summary>
-[Category("Lab")]
+[Category("Lab"), Category("Quiet")]
 [NonParallelizable]
 internal sealed partial class TutorialTests
 {

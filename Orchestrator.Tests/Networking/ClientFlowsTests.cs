@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Networking;
 /// <summary>Against the kernel's table, in a namespace without traffic: the tests insert all entries.</summary>
 [TestFixture("ipv4", "192.0.2.10", OverlayAddresses.Router4, "10.0.1.11", "10.0.1.12")]
 [TestFixture("ipv6", "fd02::10", OverlayAddresses.Router6, "fd00:1::11", "fd00:1::12")]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 [NonParallelizable]
 internal sealed class ClientFlowsTests(string family, string client, string entry, string former, string live)
 {

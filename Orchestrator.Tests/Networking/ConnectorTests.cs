@@ -5,7 +5,7 @@ using Orchestrator.Networking.Routing;
 
 namespace Orchestrator.Tests.Networking;
 
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class ConnectorTests
 {
     private const string Endpoint = "bb35e707bed7aa11bb35e707bed7aa11bb35e707bed7aa11bb35e707bed7aa11";
@@ -74,7 +74,7 @@ public sealed class ConnectorTests
         var error = await Assert.ThrowsAsync<NetworkException>(
             () => connector.JoinAsync(Endpoint, First with { Network = 77 }, null, default));
 
-        Assert.That(error.Message, Does.Contain("net_77").And.Contain("No such file"));
+        Assert.That(error!.Message, Does.Contain("net_77").And.Contain("No such file"));
         Assert.That(await lab.SetsAsync(), Is.EqualTo(before));
         Assert.That(await lab.RunAsync(lab.Host, "ip", "-o", "link"), Does.Not.Contain("cbb35e707bed7"));
     }

@@ -16,7 +16,7 @@ namespace Orchestrator.Tests.Networking;
 /// on that host's own loopback.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class HelperTests : IAsyncDisposable
 {
     private static readonly TaskId Asker = new("a1b2c3d4e5f6g7h8i9j0k1l2m");

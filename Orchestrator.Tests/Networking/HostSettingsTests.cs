@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Networking;
 
 /// <summary>Published ports beside the firewall, routing and programs of the host's owner, with real packets.</summary>
 [NonParallelizable]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class HostSettingsTests
 {
     private const string Answer = "web.11 sees 192.0.2.10";

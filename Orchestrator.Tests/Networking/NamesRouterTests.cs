@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Networking;
 
 /// <summary>Names with the router's own rules between task and helper.</summary>
 [NonParallelizable]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class NamesRouterTests
 {
     [Test]

@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Networking;
 
 /// <summary>Real packets between hosts that are network namespaces.</summary>
 [NonParallelizable]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class NodeNetworkTests
 {
     private const string Refused = nameof(SocketError.ConnectionRefused);

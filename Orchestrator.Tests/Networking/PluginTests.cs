@@ -13,7 +13,7 @@ namespace Orchestrator.Tests.Networking;
 
 /// <summary>The engine's calls over a real socket, with a router's namespace behind it.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class PluginTests : IAsyncDisposable
 {
     private const string Endpoint = "bb35e707bed7aa11bb35e707bed7aa11bb35e707bed7aa11bb35e707bed7aa11";

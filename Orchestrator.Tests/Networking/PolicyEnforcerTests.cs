@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Networking;
 
 /// <summary>Allow-lists and bandwidth limits with real packets between hosts that are network namespaces.</summary>
 [NonParallelizable]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class PolicyEnforcerTests
 {
     private const string Refused = nameof(SocketError.ConnectionRefused);

@@ -5,6 +5,7 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Networking;
 
 /// <summary>Starting, replacing and stopping, with a shell script as the proxy.</summary>
+[Category("Component"), Category("Smoke")]
 internal sealed class ProxyLauncherTests
 {
     private const string Serves = """

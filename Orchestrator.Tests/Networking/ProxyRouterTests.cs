@@ -11,7 +11,7 @@ using Orchestrator.Tests.Integration;
 namespace Orchestrator.Tests.Networking;
 
 /// <summary>A real proxy in a real router, without daemons.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 [Category("Long")]
 internal sealed class ProxyRouterTests
 {

@@ -11,7 +11,7 @@ namespace Orchestrator.Tests.Networking;
 [TestFixture(false)]
 [TestFixture(true)]
 [NonParallelizable]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 internal sealed class PublishedPortCallTests(bool usesIpv6)
 {
     private const int Published = 8080;

@@ -4,7 +4,7 @@ using Orchestrator.Model;
 namespace Orchestrator.Tests.Networking;
 
 /// <summary>Service names in real routers, without daemons. Each task listens on port 80.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 internal sealed class ServiceNameRouterTests
 {
     private const string Address = "10.0.1.200";

@@ -3,6 +3,7 @@ using Orchestrator.Tests.Integration.Chaos;
 namespace Orchestrator.Tests.Peers;
 
 /// <summary>The judge of other products notices what it is there for, and nothing else.</summary>
+[Category("Smoke")]
 internal sealed class PeerVerdictTests
 {
     private readonly History _history = new("peer");

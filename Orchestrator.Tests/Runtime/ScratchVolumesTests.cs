@@ -4,6 +4,7 @@ using Orchestrator.Runtime;
 
 namespace Orchestrator.Tests.Runtime;
 
+[Category("Component"), Category("Smoke")]
 internal sealed class ScratchVolumesTests
 {
     [Test]

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Orchestrator.Tests.Integration.Operations;
 
 /// <summary>Seeded everyday operations and faults, against WordPress with MariaDB and three etcd members.</summary>
-[Category("Lab")]
+[Category("Lab"), Category("Quiet")]
 [NonParallelizable]
 internal sealed class OperationsTests
 {

@@ -12,7 +12,7 @@ namespace Orchestrator.Tests.Runtime.Processes;
 /// end is in the task's network too: nothing is left elsewhere.
 /// </summary>
 [Parallelizable(ParallelScope.None)]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class ProcessNetworksTests
 {
     private static readonly RuntimeNetwork Network = new(new NetworkId("net1"), "my_net", "gate@1 addr@10.0.1.5 gw@10.0.1.1");

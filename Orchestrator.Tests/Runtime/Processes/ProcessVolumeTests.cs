@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Runtime.Processes;
 
 /// <summary>Real processes with mounts. The targets below <see cref="_top"/> never exist on the host.</summary>
 [Parallelizable(ParallelScope.None)]
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class ProcessVolumeTests
 {
     private static readonly VolumeReference Data = new() { Name = "data", EngineName = "data", Id = "id1" };

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Integration;
 
 namespace Orchestrator.Tests.Runtime.Processes;
 
-[Category("Lab")]
+[Category("Lab"), Category("Component")]
 public sealed class TrustedMountsTests
 {
     [TestCase("-m", true)]

@@ -21,9 +21,12 @@ public sealed class ClusterSimulationTests
     public void Seeds_that_have_found_something_find_nothing_more() =>
         Run([2312, 4230, 5209, 7562, 8044, 9063, 10794, 12632, 13347, 14239]);
 
-    /// <summary>Each thousand takes about five minutes of one core.</summary>
-    [Test, Category("Long"), Parallelizable(ParallelScope.All)]
-    public void No_seed_of_many_breaks_a_rule([Range(1, 20)] int thousand) => Run(Enumerable.Range(thousand * 1000, 1000));
+    [TestCaseSource(nameof(Thousands)), Category("Long"), Parallelizable(ParallelScope.All)]
+    public void No_seed_of_many_breaks_a_rule(int thousand) => Run(Enumerable.Range(thousand * 1000, 1000));
+
+    /// <summary>Each takes about five minutes of one core, so they are spread over two parts of a long run.</summary>
+    private static IEnumerable<TestCaseData> Thousands() => Enumerable.Range(1, 20)
+        .Select(thousand => new TestCaseData(thousand).SetCategory(thousand <= 10 ? "Seeds1" : "Seeds2"));
 
     private static void Run(IEnumerable<int> seeds)
     {
