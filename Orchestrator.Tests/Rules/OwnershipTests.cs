@@ -17,7 +17,8 @@ public sealed class OwnershipTests
         ["Environment"] = ["Cli", "Program", "Hosting", "Infrastructure", "Roles", "Runtime", "Networking", "Proxy"],
         ["File"] = FileOwners,
         ["Directory"] = FileOwners,
-        ["Process"] = ["Runtime", "Networking", "Hosting", "Cli", "Plugins"],
+        ["ChildProcess"] = ["Runtime", "Networking", "Hosting", "Cli", "Plugins"],
+        ["Process"] = ["Primitives", "Hosting", "Runtime"],
         ["RandomNumberGenerator"] = ["Security", "Roles", "Primitives"],
         ["Assembly"] = ["Hosting", "Serialization", "Program", "Cli"],
     };

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using Orchestrator.Cli.Credentials;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Cli;
 
@@ -29,11 +30,11 @@ internal static class Browser
         {
             SecretFile.Write(path, Encoding.UTF8.GetBytes(page));
             // The browser may live longer than this command, and must not write to a terminal or a pipe of ours.
-            using var shell = Process.Start("/bin/sh",
+            using var shell = ChildProcess.Start(new ProcessStartInfo("/bin/sh",
             [
                 "-c", "command -v xdg-open >/dev/null && { xdg-open \"$0\" </dev/null >/dev/null 2>&1 & }", path,
-            ]);
-            shell.WaitForExit();
+            ]));
+            shell.WaitForExitAsync(CancellationToken.None).GetAwaiter().GetResult();
             return shell.ExitCode == 0;
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)

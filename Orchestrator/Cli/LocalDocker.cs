@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using System.Diagnostics;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Cli;
 
@@ -11,28 +11,14 @@ internal static class LocalDocker
     public static async Task<int> RunAsync(IReadOnlyList<string> arguments, Stream output, CancellationToken ct)
     {
         using var process = Start(arguments);
-        try
-        {
-            process.StandardInput.Close();
-            await process.StandardOutput.BaseStream.CopyToAsync(output, ct);
-            await process.WaitForExitAsync(ct);
-            return process.ExitCode;
-        }
-        finally
-        {
-            if (!process.HasExited)
-                process.Kill(entireProcessTree: true);
-        }
+        return await process.RunAsync("", token => process.Output.BaseStream.CopyToAsync(output, token), ct);
     }
 
-    private static Process Start(IReadOnlyList<string> arguments)
+    private static ChildProcess Start(IReadOnlyList<string> arguments)
     {
         try
         {
-            return Process.Start(new ProcessStartInfo("docker", arguments)
-            {
-                RedirectStandardInput = true, RedirectStandardOutput = true,
-            })!;
+            return ChildProcess.Start(ChildProcess.Piped("docker", arguments, inheritsErrors: true));
         }
         catch (Win32Exception e)
         {

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Hosting;
 
@@ -8,7 +8,7 @@ namespace Orchestrator.Hosting;
 /// Unmaps the native binary's code and constants, most of which only the startup uses. The pages stay in the page
 /// cache, where the kernel reclaims them before mapped ones, and a minor fault maps those that are used again.
 /// </summary>
-internal static partial class BinaryPages
+internal static class BinaryPages
 {
     private const int DontNeed = 4;
 
@@ -20,7 +20,7 @@ internal static partial class BinaryPages
         try
         {
             foreach (var (start, end) in Find(File.ReadLines("/proc/self/smaps"), binary))
-                _ = Advise(start, end - start, DontNeed);
+                _ = LibC.madvise(start, end - start, DontNeed);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -51,7 +51,4 @@ internal static partial class BinaryPages
     }
 
     private static nuint Parse(string hex) => nuint.Parse(hex, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-
-    [LibraryImport("libc", EntryPoint = "madvise")]
-    private static partial int Advise(nuint start, nuint length, int advice);
 }

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Proxy;
 using Orchestrator.Proxy.Connections;
 using Orchestrator.Proxy.Reporting;
@@ -10,11 +11,8 @@ using Orchestrator.Serialization;
 namespace Orchestrator.Hosting;
 
 /// <summary>The process of a <see cref="ProxyServer"/>. It gives up root before it accepts a connection.</summary>
-internal static partial class ProxyProgram
+internal static class ProxyProgram
 {
-    private const int SignalTerm = 15;
-    private const nint DefaultAction = 0;
-
     /// <returns>the exit code</returns>
     internal static async Task<int> RunAsync(string[] arguments)
     {
@@ -24,7 +22,7 @@ internal static partial class ProxyProgram
             if (options.Detaches)
             {
                 ShimProcess.Detach();
-                _ = Native.Signal(SignalTerm, DefaultAction);
+                _ = LibC.signal(LibC.SIGTERM, LibC.SIG_DFL);
 
                 // The daemon is protected from the OOM killer. The proxy restarts sooner than a task would.
                 await File.WriteAllTextAsync("/proc/self/oom_score_adj", "0");
@@ -78,8 +76,8 @@ internal static partial class ProxyProgram
 
     private static void DropPrivileges(uint user)
     {
-        if (SetGroups(0, 0) != 0 || SetGroupId(user) != 0 || SetUserId(user) != 0)
-            throw new IOException($"cannot change to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
+        if (LibC.setgroups(0, []) != 0 || LibC.setgid(user) != 0 || LibC.setuid(user) != 0)
+            throw new IOException($"cannot change to user {user}: {Errno.Message}");
 
         // .NET loads no certificate without a home directory, and this user has no account that would name one.
         Environment.SetEnvironmentVariable("HOME", "/nonexistent");
@@ -94,7 +92,7 @@ internal static partial class ProxyProgram
         {
             Directory.CreateDirectory(
                 directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            if (options.User is { } user && ChangeOwner(directory, user, user) != 0)
+            if (options.User is { } user && LibC.chown(directory, user, user) != 0)
                 return null;
 
             // Only root may traverse the directories above it.
@@ -106,17 +104,4 @@ internal static partial class ProxyProgram
             return null;
         }
     }
-
-    // The C library applies these three to all threads.
-    [LibraryImport("libc", EntryPoint = "setgroups", SetLastError = true)]
-    private static partial int SetGroups(nuint count, nint groups);
-
-    [LibraryImport("libc", EntryPoint = "setgid", SetLastError = true)]
-    private static partial int SetGroupId(uint id);
-
-    [LibraryImport("libc", EntryPoint = "setuid", SetLastError = true)]
-    private static partial int SetUserId(uint id);
-
-    [LibraryImport("libc", EntryPoint = "chown", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ChangeOwner(string path, uint user, uint group);
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Plugins;
 
@@ -17,7 +18,7 @@ internal sealed class PluginProcess : IDisposable
         exec "$@" 3<&-
         """;
 
-    private readonly Process _process;
+    private readonly ChildProcess _process;
 
     /// <param name="command">the program's full path and its arguments</param>
     /// <exception cref="System.ComponentModel.Win32Exception">it cannot be started</exception>
@@ -30,18 +31,18 @@ internal sealed class PluginProcess : IDisposable
             WorkingDirectory = folder, RedirectStandardInput = true, RedirectStandardOutput = true,
         };
         start.Environment.Clear();
-        start.Environment["PATH"] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+        start.Environment["PATH"] = ChildProcess.DefaultPath;
         start.Environment["LANG"] = "C.UTF-8";
         start.Environment["PYTHONUNBUFFERED"] = "1";
         start.Environment["SWARMNET_PLUGIN_SOCKET"] = socket;
-        _process = Process.Start(start)!;
+        _process = ChildProcess.Start(start);
         Exited = _process.WaitForExitAsync(CancellationToken.None);
     }
 
     public Task Exited { get; }
 
     /// <summary>Standard output and standard error.</summary>
-    public TextReader Output => _process.StandardOutput;
+    public TextReader Output => _process.Output;
 
     /// <summary>128 plus the number of a fatal signal. Valid after <see cref="Exited"/>.</summary>
     public int ExitCode => _process.ExitCode;
@@ -50,16 +51,12 @@ internal sealed class PluginProcess : IDisposable
     /// </summary>
     public async Task StopAsync(TimeSpan grace, TimeProvider time)
     {
-        _ = PluginSystemCalls.SendSignal(-_process.Id, PluginSystemCalls.TerminateSignal);
+        _ = LibC.kill(-_process.Id, LibC.SIGTERM);
         await Exited.WaitAsync(grace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _ = PluginSystemCalls.SendSignal(-_process.Id, PluginSystemCalls.KillSignal);
-        _process.StandardInput.Close(); // for a group that did not exist yet
+        _ = LibC.kill(-_process.Id, LibC.SIGKILL);
+        _process.Input.Close(); // for a group that did not exist yet
         await Exited.WaitAsync(grace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    public void Dispose()
-    {
-        _process.StandardOutput.Dispose();
-        _process.Dispose();
-    }
+    public void Dispose() => _process.Dispose();
 }

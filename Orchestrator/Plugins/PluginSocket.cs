@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Primitives.Archives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Plugins;
 
@@ -22,7 +23,7 @@ internal sealed class PluginSocket : IDisposable
         var path = Path.Combine(directory, name);
         Address = Encoding.UTF8.GetByteCount(path) <= MaxPathBytes
             ? path
-            : $"/proc/{PluginSystemCalls.ProcessId()}/fd/{_directory.DangerousGetHandle()}/{name}";
+            : $"/proc/{LibC.getpid()}/fd/{_directory.DangerousGetHandle()}/{name}";
     }
 
     /// <summary>Fits a socket address: a longer path is replaced by one through the daemon's descriptor.</summary>

@@ -1,4 +1,5 @@
 using Orchestrator.Primitives.Archives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Plugins;
 
@@ -65,7 +66,7 @@ internal static class TrustedFiles
     /// <param name="allowsSticky">others can add entries to a sticky directory, but cannot replace ours</param>
     private static void Require(string path, FileFacts facts, bool allowsSticky)
     {
-        if (facts.User != 0 && facts.User != PluginSystemCalls.UserId())
+        if (facts.User != 0 && facts.User != (int)LibC.geteuid())
             throw new IOException($"{path} belongs to user {(uint)facts.User}, not to root or the daemon's user: "
                 + "change its owner with chown");
         var isSticky = facts.Kind == PathKind.Directory && facts.Mode.HasFlag(UnixFileMode.StickyBit);

@@ -1,5 +1,4 @@
-using System.Runtime.InteropServices;
-using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Primitives;
 
@@ -11,11 +10,10 @@ namespace Orchestrator.Primitives;
 /// Flushes by the system's own calls: the managed ones return normally when the disk refuses, and cannot flush a
 /// directory.
 /// </remarks>
-public static partial class DurableFile
+public static class DurableFile
 {
     private const string TemporarySuffix = ".tmp";
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const int OpenDirectory = 0x80000; // O_RDONLY | O_CLOEXEC
 
     /// <exception cref="IOException">the disk refused; the old file is still there</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content)
@@ -28,7 +26,7 @@ public static partial class DurableFile
         }))
         {
             file.Write(content);
-            Check(FSync(file.SafeFileHandle), temporary);
+            Check(LibC.fsync(file.SafeFileHandle), temporary);
         }
         File.Move(temporary, path, overwrite: true);
         FlushDirectory(Path.GetDirectoryName(path)!);
@@ -40,7 +38,7 @@ public static partial class DurableFile
     public static void Publish(FileStream written, string path, bool overwrite)
     {
         written.Flush();
-        Check(FSync(written.SafeFileHandle), written.Name);
+        Check(LibC.fsync(written.SafeFileHandle), written.Name);
         File.Move(written.Name, path, overwrite);
         FlushDirectory(Path.GetDirectoryName(path)!);
     }
@@ -57,19 +55,13 @@ public static partial class DurableFile
     /// <summary>Makes names that were added to or removed from the directory durable.</summary>
     public static void FlushDirectory(string path)
     {
-        using var directory = Open(path, OpenDirectory);
-        Check(directory.IsInvalid ? -1 : FSync(directory), path);
+        using var directory = LibC.open(path, LibC.O_RDONLY | LibC.O_CLOEXEC);
+        Check(directory.IsInvalid ? -1 : LibC.fsync(directory), path);
     }
 
     private static void Check(int result, string path)
     {
         if (result != 0)
-            throw new IOException($"cannot sync {path} to disk: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new IOException($"cannot sync {path} to disk: {Errno.Message}");
     }
-
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int FSync(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial SafeFileHandle Open(string path, int flags);
 }

@@ -1,6 +1,5 @@
 using System.ComponentModel;
-using System.Diagnostics;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime;
 
@@ -13,14 +12,10 @@ internal static class HostShutdown
     {
         if (!Directory.Exists("/run/systemd/system"))
             return false;
-        var start = new ProcessStartInfo("systemctl", "is-system-running")
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        };
         try
         {
-            using var process = Process.Start(start)!;
-            return (await ProgramAnswer.OfAsync(process, "", Limit, time, ct))?.Output.Trim() == "stopping";
+            using var process = ChildProcess.Start(ChildProcess.Piped("systemctl", ["is-system-running"]));
+            return (await process.CaptureAsync("", Limit, time, ct))?.Output.Trim() == "stopping";
         }
         catch (Win32Exception)
         {

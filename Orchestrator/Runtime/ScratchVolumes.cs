@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Primitives.Tunnels;
 using Orchestrator.Runtime.Processes;
 
@@ -25,7 +25,7 @@ public sealed class ScratchVolumes(string agentDirectory)
         ? [.. Directory.EnumerateDirectories(_root).Select(path => new TaskId(Path.GetFileName(path)))]
         : [];
 
-    public static bool IsRoot => Native.EffectiveUser() == 0;
+    public static bool IsRoot => LibC.geteuid() == 0;
 
     public string DirectoryOf(TaskId task) => Path.Combine(_root, task.Value);
 
@@ -43,8 +43,8 @@ public sealed class ScratchVolumes(string agentDirectory)
                 {
                     if (engineMounts is not null)
                     {
-                        Check(Native.Unshare(Native.OwnDirectory), "enter the engine's mount namespace");
-                        TaskSpace.Enter(engineMounts, Native.NewMounts);
+                        Check(LibC.unshare(LibC.CLONE_FS), "enter the engine's mount namespace");
+                        TaskSpace.Enter(engineMounts, LibC.CLONE_NEWNS);
                     }
                     Create(mount);
                     if (pinsSubpaths && mount.Subpath.Length > 0)
@@ -74,17 +74,8 @@ public sealed class ScratchVolumes(string agentDirectory)
         var errors = new OutputTail();
         try
         {
-            using var rm = Process.Start(start)!;
-            try
-            {
-                await errors.AddAllAsync(rm.StandardError.BaseStream, ct);
-                await rm.WaitForExitAsync(ct);
-            }
-            catch (OperationCanceledException)
-            {
-                rm.Kill();
-                throw;
-            }
+            using var rm = ChildProcess.Start(start);
+            await rm.RunAsync("", token => errors.AddAllAsync(rm.Errors.BaseStream, token), ct);
         }
         catch (Win32Exception e)
         {
@@ -110,7 +101,7 @@ public sealed class ScratchVolumes(string agentDirectory)
             return;
         var options = string.Create(CultureInfo.InvariantCulture,
             $"mode={Convert.ToString((int)mode, 8)},gid={mount.Group ?? 0}{(size > 0 ? $",size={size}" : "")}");
-        Check(Native.Mount("tmpfs", mount.Directory, "tmpfs", Native.NoSetUser | Native.NoDevices, options),
+        Check(LibC.mount("tmpfs", mount.Directory, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, options),
             "mount a tmpfs");
     }
 
@@ -134,7 +125,7 @@ public sealed class ScratchVolumes(string agentDirectory)
             Directory.CreateDirectory(mount.Pin);
         else
             File.WriteAllBytes(mount.Pin, []);
-        Check(Native.Mount(source.HandlePath, mount.Pin, null, Native.Bind, null),
+        Check(LibC.mount(source.HandlePath, mount.Pin, null, LibC.MS_BIND, null),
             $"mount the subpath {mount.Subpath}");
     }
 
@@ -152,7 +143,7 @@ public sealed class ScratchVolumes(string agentDirectory)
 
     private static void Unmount(string path)
     {
-        while (Native.Unmount(path, Native.LazyUnmount) == 0)
+        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
         {
             // Mounts can be stacked.
         }
@@ -161,6 +152,6 @@ public sealed class ScratchVolumes(string agentDirectory)
     private static void Check(int result, string action)
     {
         if (result != 0)
-            throw new IOException($"cannot {action}: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new IOException($"cannot {action}: {Errno.Message}");
     }
 }

@@ -1,6 +1,5 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Model;
-using Orchestrator.Runtime.Processes;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime;
 
@@ -31,7 +30,7 @@ public sealed record TaskFolder(
     /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
     public TaskFolder Probed() => this with
     {
-        IsNoExec = Files.Any(file => file.IsExecutable && Native.Access(file.Path, Native.MayExecute) != 0),
+        IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Path, LibC.X_OK) != 0),
     };
 
     /// <summary>
@@ -40,9 +39,9 @@ public sealed record TaskFolder(
     /// </summary>
     internal void AllowExecution()
     {
-        if (IsNoExec && Native.Mount(Path, Path, null, Native.Bind, null) == 0)
-            _ = Native.Mount(
-                "none", Path, null, Native.Remount | Native.Bind | Native.NoSetUser | Native.NoDevices, null);
+        if (IsNoExec && LibC.mount(Path, Path, null, LibC.MS_BIND, null) == 0)
+            _ = LibC.mount(
+                "none", Path, null, LibC.MS_REMOUNT | LibC.MS_BIND | LibC.MS_NOSUID | LibC.MS_NODEV, null);
     }
 
     /// <summary>Deletes a task's folder, if it exists, with the mounts of <see cref="AllowExecution"/>.</summary>
@@ -50,7 +49,7 @@ public sealed record TaskFolder(
     {
         if (!Directory.Exists(path))
             return;
-        while (Native.Unmount(path, Native.LazyUnmount) == 0)
+        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
         {
             // An interrupted preparation may have left a second mount.
         }
@@ -70,9 +69,9 @@ public sealed record TaskFolder(
     /// <exception cref="IOException">the host refuses it</exception>
     public static void Give(string path, uint user, uint group, UnixFileMode mode)
     {
-        if (Native.EffectiveUser() == 0 && Native.ChangeOwner(path, user, group) != 0)
+        if (LibC.geteuid() == 0 && LibC.lchown(path, user, group) != 0)
             throw new IOException(
-                $"cannot change the owner of {path} to user {user}: {Marshal.GetLastPInvokeErrorMessage()}");
+                $"cannot change the owner of {path} to user {user}: {Errno.Message}");
         File.SetUnixFileMode(path, mode);
     }
 

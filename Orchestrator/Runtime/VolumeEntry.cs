@@ -1,7 +1,6 @@
-using System.Runtime.InteropServices;
-using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Primitives.Archives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime;
 
@@ -10,27 +9,15 @@ namespace Orchestrator.Runtime;
 /// entries only through handles, and follows no link.
 /// </summary>
 /// <remarks>Every method throws <see cref="IOException"/> if the kernel refuses.</remarks>
-internal sealed partial class VolumeEntry : IDisposable
+internal sealed class VolumeEntry : IDisposable
 {
-    private const int CurrentDirectory = -100;
-    private const int EmptyPath = 0x1000;
-    private const int PathOnly = 0x200000;
-    private const int CloseOnExec = 0x80000;
-    private const uint BasicFacts = 0x7ff;
-    private const int StatxBytes = 256;
-
-    /// <summary>Of <c>d_name</c> in <c>struct dirent</c>.</summary>
-    private const int NameOffset = 19;
-
-    private static readonly byte[] NoName = [0];
-
     private readonly SafeFileHandle _handle;
-    private readonly byte[] _status = new byte[StatxBytes];
+    private readonly Statx _status;
 
     private VolumeEntry(int descriptor)
     {
         _handle = new SafeFileHandle(descriptor, ownsHandle: true);
-        if (Statx(descriptor, NoName, EmptyPath, BasicFacts, _status) == 0)
+        if (LibC.statx(descriptor, "", LibC.AT_EMPTY_PATH, LibC.STATX_BASIC_STATS, out _status) == 0)
             return;
         var failure = Failure();
         _handle.Dispose();
@@ -42,28 +29,26 @@ internal sealed partial class VolumeEntry : IDisposable
     public bool IsFile => Type == 8;
 
     /// <summary>When it was opened, as the other facts.</summary>
-    public UnixFileMode Mode => (UnixFileMode)(BitConverter.ToUInt16(_status, 28) & 0xfff);
+    public UnixFileMode Mode => (UnixFileMode)(_status.Mode & 0xfff);
 
-    public uint User => BitConverter.ToUInt32(_status, 20);
+    public uint User => _status.User;
 
-    public uint Group => BitConverter.ToUInt32(_status, 24);
+    public uint Group => _status.Group;
 
-    public ulong Device => BitConverter.ToUInt64(_status, 136);
+    public ulong Device => _status.FileSystem;
 
     /// <summary>Names this very entry, for calls that take no handle. Never use it for a link.</summary>
     public string HandlePath => $"/proc/self/fd/{Descriptor}";
 
     public bool IsEmpty => !Names().Any();
 
-    private int Type => BitConverter.ToUInt16(_status, 28) >> 12;
+    private int Type => _status.Mode >> 12;
 
     private int Descriptor => (int)_handle.DangerousGetHandle();
 
-    private static int NoFollow => RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x8000 : 0x20000;
-
     /// <summary>Follows links: the path of the volume itself is the host's.</summary>
     public static VolumeEntry OpenRoot(string path) =>
-        OpenAt(CurrentDirectory, Terminated(path), PathOnly | CloseOnExec, 0) is var descriptor and >= 0
+        LibC.openat(LibC.AT_FDCWD, LibC.CString(path), LibC.O_PATH | LibC.O_CLOEXEC) is var descriptor and >= 0
             ? new VolumeEntry(descriptor)
             : throw Failure();
 
@@ -78,7 +63,7 @@ internal sealed partial class VolumeEntry : IDisposable
         foreach (var name in names)
         {
             using var parent = current;
-            current = parent.Open(Terminated(name)) ?? parent.CreateDirectory(name, root);
+            current = parent.Open(LibC.CString(name)) ?? parent.CreateDirectory(name, root);
             if (current.IsDirectory || current.IsFile)
                 continue;
             current.Dispose();
@@ -101,14 +86,14 @@ internal sealed partial class VolumeEntry : IDisposable
     /// <param name="user"><see cref="uint.MaxValue"/> keeps the owner</param>
     public void Change(uint user, uint group, UnixFileMode mode)
     {
-        if (ChangeOwnerAt(Descriptor, NoName, user, group, EmptyPath) != 0)
+        if (LibC.fchownat(Descriptor, "", user, group, LibC.AT_EMPTY_PATH) != 0)
             throw Failure();
         ChangeMode(mode);
     }
 
     public void ChangeMode(UnixFileMode mode)
     {
-        if (ChangeMode(HandlePath, (uint)mode) != 0)
+        if (LibC.chmod(HandlePath, (uint)mode) != 0)
             throw Failure();
     }
 
@@ -116,16 +101,16 @@ internal sealed partial class VolumeEntry : IDisposable
 
     /// <returns>null if there is no such entry</returns>
     private VolumeEntry? Open(byte[] name) =>
-        OpenAt(Descriptor, name, PathOnly | NoFollow | CloseOnExec, 0) is var descriptor and >= 0
+        LibC.openat(Descriptor, name, LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC) is var descriptor and >= 0
             ? new VolumeEntry(descriptor)
-            : Marshal.GetLastPInvokeError() == FileCalls.NoSuchFile ? null : throw Failure();
+            : Errno.Last == Errno.ENOENT ? null : throw Failure();
 
     private VolumeEntry CreateDirectory(string name, VolumeEntry model)
     {
         var isNew = FileCalls.CreateDirectory(_handle, name, model.Mode);
-        if (!isNew && Marshal.GetLastPInvokeError() != FileCalls.AlreadyExists)
+        if (!isNew && Errno.Last != Errno.EEXIST)
             throw Failure();
-        var created = Open(Terminated(name)) ?? throw new IOException($"{name} was deleted while it was created");
+        var created = Open(LibC.CString(name)) ?? throw new IOException($"{name} was deleted while it was created");
         try
         {
             if (isNew && created.IsDirectory)
@@ -142,55 +127,24 @@ internal sealed partial class VolumeEntry : IDisposable
     /// <summary>As terminated bytes, because names need not be UTF-8.</summary>
     private IEnumerable<byte[]> Names()
     {
-        var directory = OpenDirectory(HandlePath);
+        var directory = LibC.opendir(HandlePath);
         if (directory == 0)
             throw Failure();
         try
         {
-            while (ReadDirectory(directory) is var entry and not 0)
+            while (LibC.readdir(directory) is var entry and not 0)
                 if (NameOf(entry) is var name and not ([(byte)'.', 0] or [(byte)'.', (byte)'.', 0]))
                     yield return name;
-            if (Marshal.GetLastPInvokeError() != 0)
+            if (Errno.Last != 0)
                 throw Failure();
         }
         finally
         {
-            _ = CloseDirectory(directory);
+            _ = LibC.closedir(directory);
         }
     }
 
-    private static byte[] NameOf(nint entry)
-    {
-        var length = 0;
-        while (Marshal.ReadByte(entry, NameOffset + length) != 0)
-            length++;
-        var name = new byte[length + 1];
-        Marshal.Copy(entry + NameOffset, name, 0, length);
-        return name;
-    }
+    private static byte[] NameOf(nint entry) => [.. LibC.NameOf(entry), 0];
 
-    private static byte[] Terminated(string name) => Encoding.UTF8.GetBytes(name + '\0');
-
-    private static IOException Failure() => new(Marshal.GetLastPInvokeErrorMessage());
-
-    [LibraryImport("libc", EntryPoint = "openat", SetLastError = true)]
-    private static partial int OpenAt(int parent, byte[] name, int flags, uint mode);
-
-    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true)]
-    private static partial int Statx(int parent, byte[] name, int flags, uint mask, [Out] byte[] status);
-
-    [LibraryImport("libc", EntryPoint = "fchownat", SetLastError = true)]
-    private static partial int ChangeOwnerAt(int parent, byte[] name, uint user, uint group, int flags);
-
-    [LibraryImport("libc", EntryPoint = "chmod", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ChangeMode(string path, uint mode);
-
-    [LibraryImport("libc", EntryPoint = "opendir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial nint OpenDirectory(string path);
-
-    [LibraryImport("libc", EntryPoint = "readdir", SetLastError = true)]
-    private static partial nint ReadDirectory(nint directory);
-
-    [LibraryImport("libc", EntryPoint = "closedir")]
-    private static partial int CloseDirectory(nint directory);
+    private static IOException Failure() => new(Errno.Message);
 }

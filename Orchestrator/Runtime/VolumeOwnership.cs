@@ -1,16 +1,16 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Model.Options;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime;
 
 /// <summary>Makes the directory of a volume writable for containers that do not run as root.</summary>
-internal static partial class VolumeOwnership
+internal static class VolumeOwnership
 {
     /// <summary>Each level holds two file descriptors.</summary>
     private const int MaxDepth = 256;
 
     /// <summary>On a volume's root: the group that it was last given. Containers cannot see or change it.</summary>
-    private const string Marker = "trusted.swarmnet.fs-group";
+    private static readonly byte[] Marker = LibC.CString("trusted.swarmnet.fs-group");
 
     private const UnixFileMode FileAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
     private const UnixFileMode DirectoryAccess = FileAccess | UnixFileMode.GroupExecute | UnixFileMode.SetGroup;
@@ -38,7 +38,7 @@ internal static partial class VolumeOwnership
                 return;
             Give(root, (uint)group, depth: 0, ct);
             // Not every file system has extended attributes.
-            _ = SetAttribute(root.HandlePath, Marker, BitConverter.GetBytes(group), sizeof(int), 0);
+            _ = LibC.setxattr(root.HandlePath, Marker, BitConverter.GetBytes(group), sizeof(int), 0);
         }
         catch (IOException e)
         {
@@ -75,7 +75,7 @@ internal static partial class VolumeOwnership
     private static uint? MarkerOf(VolumeEntry root)
     {
         var value = new byte[sizeof(int)];
-        return GetAttribute(root.HandlePath, Marker, value, sizeof(int)) == sizeof(int)
+        return LibC.getxattr(root.HandlePath, Marker, value, sizeof(int)) == sizeof(int)
             ? BitConverter.ToUInt32(value)
             : null;
     }
@@ -96,10 +96,4 @@ internal static partial class VolumeOwnership
         if (entry.Group != group || entry.Mode != mode)
             entry.Change(uint.MaxValue, group, mode);
     }
-
-    [LibraryImport("libc", EntryPoint = "getxattr", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial nint GetAttribute(string path, string name, [Out] byte[] value, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "setxattr", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int SetAttribute(string path, string name, byte[] value, nuint size, int flags);
 }

@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Tests.Runtime.Processes;
 
-[Parallelizable(ParallelScope.None)]
 public sealed class ProcessAdoptionTests
 {
     private ProcessHost _host = null!;
@@ -77,7 +77,7 @@ public sealed class ProcessAdoptionTests
         var id = await _host.StartAsync(ProcessHost.Shell("echo up; sleep 1000"));
         var run = RunRecord.Load(_host.PathOf(id, "run"))!;
 
-        Assert.That(Native.Kill(run.ShimPid, signal), Is.Zero);
+        Assert.That(LibC.kill(run.ShimPid, signal), Is.Zero);
 
         await _host.Runtime.StopAsync(id, TimeSpan.FromSeconds(30), default);
         Assert.That((await _host.Runtime.InspectAsync(id, default))?.ExitCode, Is.EqualTo(143));
@@ -89,7 +89,7 @@ public sealed class ProcessAdoptionTests
         var id = await _host.StartAsync(ProcessHost.Shell("setsid sleep 1000 & sleep 1000"));
         var run = RunRecord.Load(_host.PathOf(id, "run"))!;
 
-        Assert.That(Native.Kill(run.ShimPid, Native.SigKill), Is.Zero);
+        Assert.That(LibC.kill(run.ShimPid, LibC.SIGKILL), Is.Zero);
         var seen = await ProcessHost.AwaitAsync(
             _host.Runtime, id, seen => seen.State == ContainerState.Exited, "its end");
 

@@ -3,12 +3,11 @@ using System.Globalization;
 using Orchestrator.Agents;
 using Orchestrator.Model;
 using Orchestrator.Model.Templating;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime;
-using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Tests.Runtime.Processes;
 
-[Parallelizable(ParallelScope.None)]
 public sealed class ProcessLifeTests
 {
     private ProcessHost _host = null!;
@@ -38,7 +37,7 @@ public sealed class ProcessLifeTests
     public async Task A_config_is_executed_from_a_noexec_file_system_and_leaves_no_mount()
     {
         using var memory = new Tests.Consensus.TemporaryDirectory();
-        if (Native.Mount("none", memory.Path, "tmpfs", Native.NoPrograms, null) != 0)
+        if (LibC.mount("none", memory.Path, "tmpfs", LibC.MS_NOEXEC, null) != 0)
             Assert.Ignore("needs the permission to mount");
         try
         {
@@ -57,7 +56,7 @@ public sealed class ProcessLifeTests
         }
         finally
         {
-            _ = Native.Unmount(memory.Path, Native.LazyUnmount);
+            _ = LibC.umount2(memory.Path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW);
         }
     }
 

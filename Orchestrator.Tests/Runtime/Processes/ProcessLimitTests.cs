@@ -1,12 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Tests.Runtime.Processes;
 
-[Parallelizable(ParallelScope.None)]
 public sealed class ProcessLimitTests
 {
     private ProcessHost _host = null!;
@@ -88,7 +88,7 @@ public sealed class ProcessLimitTests
     [Test]
     public async Task A_task_runs_as_the_user_and_with_the_ulimits_that_it_asks_for()
     {
-        Assume.That(Native.EffectiveUser(), Is.Zero, "only root can switch users");
+        Assume.That(LibC.geteuid(), Is.Zero, "only root can switch users");
         var seen = await _host.RunAsync(ProcessHost.Container(new ContainerSpec
         {
             Image = "any",

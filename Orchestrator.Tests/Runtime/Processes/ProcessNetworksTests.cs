@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime;
 using Orchestrator.Runtime.Processes;
 using Orchestrator.Tests.Runtime.Docker;
@@ -98,7 +99,7 @@ public sealed class ProcessNetworksTests
     {
         _afterJoin = () =>
         {
-            Native.Kill(ProcessOf(_joined[^1]), Native.SigKill);
+            LibC.kill(ProcessOf(_joined[^1]), LibC.SIGKILL);
             return Task.CompletedTask;
         };
         var id = await _host.Runtime.PrepareAsync(Joined("exec sleep 1000"), default);

@@ -1,12 +1,12 @@
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Orchestrator.Api.Audit;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Api.Http;
 
@@ -25,7 +25,7 @@ internal enum ApiSocketKind
 /// A connection of the API below HTTP. Docker's clients need two things that Kestrel lacks: upgrading a request that
 /// has a body, and half-close, which Kestrel treats as an abort.
 /// </summary>
-internal sealed partial class RawConnection(ConnectionContext inner, ApiSocketKind kind) : ConnectionContext
+internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind) : ConnectionContext
 {
     private const int DontWait = 0x40;
     private const int NoSignal = 0x4000;
@@ -113,14 +113,11 @@ internal sealed partial class RawConnection(ConnectionContext inner, ApiSocketKi
         {
             // Not Socket.Send, which would block behind Kestrel's pending sends.
             return (socket.AddressFamily == AddressFamily.Unix || _isHijacked)
-                && Send(socket.SafeHandle, 0, 0, DontWait | NoSignal) == 0;
+                && LibC.send(socket.SafeHandle, 0, 0, DontWait | NoSignal) == 0;
         }
         catch (ObjectDisposedException)
         {
             return false;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "send")]
-    private static partial nint Send(SafeSocketHandle socket, nint data, nint length, int flags);
 }

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using System.Text;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Cli.Client;
 
@@ -15,20 +15,18 @@ internal sealed class SshStream : Stream
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(2);
     private static readonly byte[] ResponseStart = [.. "HTTP/1."u8];
 
-    private readonly Process _process;
-    private readonly Stream _input;
-    private readonly Stream _output;
+    private readonly ChildProcess _process;
+    private readonly Task _readingErrors;
     private readonly StringBuilder _errors = new();
     private int _isDisposed;
     private bool _isInBanner;
     private ReadOnlyMemory<byte> _unread;
 
-    private SshStream(Process process, bool carriesHttp)
+    private SshStream(ChildProcess process, bool carriesHttp)
     {
         _isInBanner = carriesHttp;
-        (_process, _input, _output) = (process, process.StandardInput.BaseStream, process.StandardOutput.BaseStream);
-        process.ErrorDataReceived += (_, line) => AddError(line.Data);
-        process.BeginErrorReadLine();
+        _process = process;
+        _readingErrors = ReadErrorsAsync();
     }
 
     public override bool CanRead => true;
@@ -46,10 +44,8 @@ internal sealed class SshStream : Stream
     }
 
     public static Stream Start(IReadOnlyList<string> arguments) => new SshStream(
-        Process.Start(new ProcessStartInfo("/bin/sh", ["-c", Launcher, "sh", .. arguments])
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!, carriesHttp: arguments[^1] == SshAddress.DialCommand);
+        ChildProcess.Start(ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", .. arguments])),
+        carriesHttp: arguments[^1] == SshAddress.DialCommand);
 
     public override int Read(byte[] buffer, int offset, int count) =>
         ReadAsync(buffer.AsMemory(offset, count)).AsTask().GetAwaiter().GetResult();
@@ -65,7 +61,7 @@ internal sealed class SshStream : Stream
             _unread = _unread[part.Length..];
             return part.Length;
         }
-        var count = await _output.ReadAsync(buffer, cancellationToken);
+        var count = await _process.Output.BaseStream.ReadAsync(buffer, cancellationToken);
         if (count == 0 && !buffer.IsEmpty)
             await ThrowIfFailedAsync();
         return count;
@@ -79,7 +75,7 @@ internal sealed class SshStream : Stream
     {
         try
         {
-            await _input.WriteAsync(buffer, cancellationToken);
+            await _process.Input.WriteAsync(buffer, cancellationToken);
         }
         catch (IOException)
         {
@@ -103,8 +99,6 @@ internal sealed class SshStream : Stream
         if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
             _process.Kill();
-            _input.Dispose();
-            _output.Dispose();
             _process.Dispose();
         }
         base.Dispose(disposing);
@@ -114,19 +108,27 @@ internal sealed class SshStream : Stream
     private async Task SkipBannerAsync(CancellationToken ct)
     {
         var (next, matched) = (new byte[1], 0);
-        while (matched < ResponseStart.Length && await _output.ReadAsync(next, ct) == 1)
+        while (matched < ResponseStart.Length && await _process.Output.BaseStream.ReadAsync(next, ct) == 1)
             matched = next[0] == ResponseStart[matched] ? matched + 1 : next[0] == ResponseStart[0] ? 1 : 0;
         _isInBanner = false;
         if (matched == ResponseStart.Length)
             _unread = ResponseStart;
     }
 
-    private void AddError(string? line)
+    private async Task ReadErrorsAsync()
     {
-        lock (_errors)
+        try
         {
-            _errors.AppendLine(line);
-            _errors.Remove(0, Math.Max(0, _errors.Length - MaxErrorLength));
+            while (await _process.Errors.ReadLineAsync() is { } line)
+                lock (_errors)
+                {
+                    _errors.AppendLine(line);
+                    _errors.Remove(0, Math.Max(0, _errors.Length - MaxErrorLength));
+                }
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            // The stream was disposed.
         }
     }
 
@@ -137,7 +139,8 @@ internal sealed class SshStream : Stream
         {
             // Also waits for the end of standard error, which a ControlPersist process may hold open.
             using var limit = new CancellationTokenSource(ExitTimeout);
-            await _process.WaitForExitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(_process.WaitForExitAsync(limit.Token), _readingErrors.WaitAsync(limit.Token))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             code = _process.HasExited ? _process.ExitCode : 0;
         }
         catch (InvalidOperationException)

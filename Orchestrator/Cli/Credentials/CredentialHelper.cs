@@ -1,7 +1,6 @@
 using System.ComponentModel;
-using System.Diagnostics;
-using System.Text;
 using Orchestrator.Primitives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Cli.Credentials;
 
@@ -21,23 +20,17 @@ internal static class CredentialHelper
     {
         var program = $"docker-credential-{name}";
         using var process = Start(program, action);
-        var answer = await ProgramAnswer.OfAsync(process, input, Patience, clock, ct)
+        var answer = await process.CaptureAsync(input, Patience, clock, ct)
             ?? throw new CliException(
                 ExitCode.Failed, $"{program} {action} did not finish within {Patience.TotalSeconds:0} seconds");
         return answer with { Output = answer.Output.Trim() };
     }
 
-    private static Process Start(string program, string action)
+    private static ChildProcess Start(string program, string action)
     {
-        var start = new ProcessStartInfo(program, [action])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            StandardInputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false),
-        };
         try
         {
-            return Process.Start(start)!;
+            return ChildProcess.Start(ChildProcess.Piped(program, [action], inheritsErrors: true));
         }
         catch (Win32Exception e)
         {

@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Consensus.Log;
 
@@ -18,13 +18,13 @@ public sealed class DirectoryLock : IDisposable
     public static DirectoryLock Acquire(string directory)
     {
         var path = Path.Combine(directory, DataFiles.Lock);
-        var file = LibC.Open(path, LibC.ReadWrite | LibC.Create | LibC.CloseOnExec, ReadableByAll);
+        var file = LibC.open(path, LibC.O_RDWR | LibC.O_CREAT | LibC.O_CLOEXEC, ReadableByAll);
         if (file.IsInvalid)
             throw Failed("open", path);
-        if (LibC.FLock(file, LibC.LockExclusive | LibC.LockNonBlocking) != 0)
+        if (LibC.flock(file, LibC.LOCK_EX | LibC.LOCK_NB) != 0)
         {
             using (file)
-                throw Marshal.GetLastPInvokeError() == LibC.ErrorWouldBlock
+                throw Errno.Last == Errno.EAGAIN
                     ? InUse(directory, file)
                     : Failed("lock", path);
         }
@@ -36,16 +36,16 @@ public sealed class DirectoryLock : IDisposable
     public void Dispose()
     {
         if (!_file.IsClosed)
-            _ = LibC.FLock(_file, LibC.Unlock);
+            _ = LibC.flock(_file, LibC.LOCK_UN);
         _file.Dispose();
     }
 
     private static void WriteHolder(SafeFileHandle file)
     {
         // Only a help for people: the lock itself does not depend on what the file says.
-        var text = Encoding.ASCII.GetBytes(LibC.ProcessId().ToString(CultureInfo.InvariantCulture));
-        if (LibC.FTruncate(file, 0) == 0)
-            _ = LibC.PWrite(file, in text[0], text.Length, 0);
+        var text = Encoding.ASCII.GetBytes(LibC.getpid().ToString(CultureInfo.InvariantCulture));
+        if (LibC.ftruncate(file, 0) == 0)
+            _ = LibC.pwrite(file, text, text.Length, 0);
     }
 
     private static LogException InUse(string directory, SafeFileHandle file)
@@ -59,5 +59,5 @@ public sealed class DirectoryLock : IDisposable
 
     private static LogException Failed(string verb, string path) => new(
         LogFailure.InputOutput,
-        $"cannot {verb} {path}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
+        $"cannot {verb} {path}: {Errno.Message}");
 }

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Consensus.Log;
 
@@ -14,9 +14,9 @@ internal static class LogDirectory
             return;
         var parent = Path.GetDirectoryName(directory) ?? directory;
         Create(disk, parent);
-        if (LibC.MakeDirectory(directory, OwnerOnly) != 0)
+        if (LibC.mkdir(directory, OwnerOnly) != 0)
         {
-            var reason = Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
+            var reason = Errno.Message;
             throw new LogException(LogFailure.InputOutput, $"cannot create the directory {directory}: {reason}");
         }
         disk.FlushDirectory(parent);

@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Consensus.Log;
 
@@ -10,28 +12,29 @@ internal sealed class PosixDisk : ILogDisk
     /// <exception cref="LogException">the system does not say when a flush fails</exception>
     public PosixDisk()
     {
-        if (LibC.FDataSync(-1) != -1)
+        using var invalid = new SafeFileHandle(-1, ownsHandle: false);
+        if (LibC.fdatasync(invalid) != -1)
             throw new LogException(LogFailure.FlushFailed, "this system does not report failed flushes: a test flush "
                 + "that must fail succeeded. Durability cannot be guaranteed, so nothing is written. Check what "
                 + "intercepts the daemon's system calls (eatmydata, LD_PRELOAD, a sandbox) and start the "
                 + "daemon without it.");
     }
 
-    public DiskFile Create(string path) => OpenWith(path, LibC.WriteOnly | LibC.Create | LibC.Exclusive);
+    public DiskFile Create(string path) => OpenWith(path, LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL);
 
-    public DiskFile Open(string path) => OpenWith(path, LibC.WriteOnly);
+    public DiskFile Open(string path) => OpenWith(path, LibC.O_WRONLY);
 
     public void Write(DiskFile file, long offset, ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
         {
-            var written = LibC.PWrite(file.Handle, in bytes[0], bytes.Length, offset);
+            var written = LibC.pwrite(file.Handle, bytes, bytes.Length, offset);
             if (written > 0)
             {
                 offset += written;
                 bytes = bytes[(int)written..];
             }
-            else if (written == 0 || Marshal.GetLastPInvokeError() != LibC.ErrorInterrupted)
+            else if (written == 0 || Errno.Last != Errno.EINTR)
             {
                 throw WriteFailed($"write {bytes.Length} bytes at offset {offset} of", file.Path);
             }
@@ -40,20 +43,20 @@ internal sealed class PosixDisk : ILogDisk
 
     public void SetLength(DiskFile file, long length)
     {
-        if (LibC.FTruncate(file.Handle, length) != 0)
+        if (LibC.ftruncate(file.Handle, length) != 0)
             throw WriteFailed($"set the length to {length} bytes of", file.Path);
     }
 
     public void Flush(DiskFile file)
     {
-        if (LibC.FDataSync(file.Handle) != 0)
+        if (LibC.fdatasync(file.Handle) != 0)
             throw FlushFailed(file.Path);
     }
 
     public void FlushDirectory(string path)
     {
-        using var directory = LibC.Open(path, LibC.ReadOnly | LibC.Directory | LibC.CloseOnExec, 0);
-        if (directory.IsInvalid || LibC.FSync(directory) != 0)
+        using var directory = LibC.open(path, LibC.O_RDONLY | LibC.O_DIRECTORY | LibC.O_CLOEXEC, 0);
+        if (directory.IsInvalid || LibC.fsync(directory) != 0)
             throw FlushFailed(path);
     }
 
@@ -63,7 +66,7 @@ internal sealed class PosixDisk : ILogDisk
 
     private static DiskFile OpenWith(string path, int flags)
     {
-        var handle = LibC.Open(path, flags | LibC.CloseOnExec, OwnerOnly);
+        var handle = LibC.open(path, flags | LibC.O_CLOEXEC, OwnerOnly);
         return handle.IsInvalid ? throw WriteFailed("open", path) : new DiskFile(path, handle);
     }
 
@@ -81,9 +84,9 @@ internal sealed class PosixDisk : ILogDisk
 
     private static LogException WriteFailed(string verb, string path)
     {
-        var error = Marshal.GetLastPInvokeError();
+        var error = Errno.Last;
         var reason = Marshal.GetPInvokeErrorMessage(error);
-        return error is LibC.ErrorNoSpace or LibC.ErrorQuota
+        return error is Errno.ENOSPC or Errno.EDQUOT
             ? new LogException(LogFailure.DiskFull, $"disk full: cannot {verb} {path} ({reason}). "
                 + "The manager stops; nothing that it acknowledged is lost. Free some space and start it again.")
             : new LogException(LogFailure.InputOutput, $"cannot {verb} {path}: {reason}. "
@@ -92,7 +95,7 @@ internal sealed class PosixDisk : ILogDisk
 
     private static LogException FlushFailed(string path)
     {
-        var reason = Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
+        var reason = Errno.Message;
         return new LogException(LogFailure.FlushFailed, $"the disk did not persist a write: flush of {path} failed: "
             + $"{reason}. The manager stops and does not retry, because the system may have dropped the data. Check "
             + "the disk (kernel log, free space) before you start the manager again.");

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Orchestrator.Model;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Networking.Firewall;
 
@@ -12,10 +12,9 @@ namespace Orchestrator.Networking.Firewall;
 /// told that it is in use. A program that listens on single addresses keeps only those.
 /// </summary>
 /// <param name="space">path of the host's network namespace; empty: our own</param>
-internal sealed partial class PortGuard(string space) : IDisposable
+internal sealed class PortGuard(string space) : IDisposable
 {
     private const int Sctp = 132;
-    private const int InUse = 98;
 
     /// <summary>Never held: the host's resolver must be able to start, or restart, after the daemon.</summary>
     private const uint Dns = 53;
@@ -80,16 +79,14 @@ internal sealed partial class PortGuard(string space) : IDisposable
             ? port.Address ?? IPAddress.Any
             : (port.Address ?? IPAddress.IPv6Any).MapToIPv6();
         var end = new IPEndPoint(address, (int)port.Number).Serialize();
-        var error = Bind(socket.SafeHandle, in MemoryMarshal.GetReference(end.Buffer.Span), end.Size) == 0
-            ? 0
-            : Marshal.GetLastPInvokeError();
+        var error = LibC.bind(socket.SafeHandle, end.Buffer.Span, end.Size) == 0 ? 0 : Errno.Last;
         if (error == 0 && port.Number != Dns)
         {
             _held[port] = socket;
             return [];
         }
         socket.Dispose();
-        var holders = error != InUse ? []
+        var holders = error != Errno.EADDRINUSE ? []
             : _taken.TryGetValue(port, out var known) ? known
             : SocketTable.Read().HoldersOf(port);
         if (holders.IsEmpty)
@@ -107,9 +104,6 @@ internal sealed partial class PortGuard(string space) : IDisposable
     private static Socket Dual(SocketType type, ProtocolType protocol) => Socket.OSSupportsIPv6
         ? new(AddressFamily.InterNetworkV6, type, protocol) { DualMode = true }
         : new(AddressFamily.InterNetwork, type, protocol);
-
-    [LibraryImport("libc", EntryPoint = "bind", SetLastError = true)]
-    private static partial int Bind(SafeSocketHandle socket, in byte address, int length);
 }
 
 /// <summary>A program of the host that listens on a port.</summary>

@@ -1,6 +1,5 @@
-using System.Diagnostics;
-using System.Runtime.InteropServices;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Networking.HelperProcess;
 
@@ -9,11 +8,10 @@ namespace Orchestrator.Networking.HelperProcess;
 /// the reason for a failure.
 /// </summary>
 /// <param name="Settings">its environment</param>
-internal sealed partial record DetachedProgram(
+internal sealed record DetachedProgram(
     string Binary, ImmutableArray<string> Arguments, IReadOnlyList<(string Name, string Value)> Settings)
 {
     private const int MaxErrorLength = 4096;
-    private const string Folders = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(30);
 
@@ -25,15 +23,16 @@ internal sealed partial record DetachedProgram(
     internal async Task<(int Pid, string Error)> StartAsync(string space, TimeProvider time)
     {
         using var timeout = new CancellationTokenSource(StartLimit, time);
-        Process? started = null;
-        NamespaceThread.Run(space, () => started = Process.Start(StartInfo()));
-        using var process = started ?? throw new NetworkException($"cannot start {Binary}");
-        process.StandardInput.Close();
+        var start = ChildProcess.Helper(Binary, Arguments, Settings, Environment.GetEnvironmentVariable("DOTNET_ROOT"));
+        ChildProcess? started = null;
+        NamespaceThread.Run(space, () => started = ChildProcess.Start(start));
+        using var process = started!;
+        process.Input.Close();
         try
         {
             var error = new char[MaxErrorLength];
-            var length = await process.StandardError.ReadBlockAsync(error, timeout.Token);
-            await process.StandardOutput.ReadToEndAsync(timeout.Token);
+            var length = await process.Errors.ReadBlockAsync(error, timeout.Token);
+            await process.Output.ReadToEndAsync(timeout.Token);
             return (process.Id, new string(error, 0, length).Trim());
         }
         catch (OperationCanceledException)
@@ -43,31 +42,7 @@ internal sealed partial record DetachedProgram(
         }
     }
 
-    internal static void Terminate(int pid) => _ = SendSignal(pid, 15);
+    internal static void Terminate(int pid) => _ = LibC.kill(pid, LibC.SIGTERM);
 
-    internal static void Kill(int pid) => _ = SendSignal(pid, 9);
-
-    private ProcessStartInfo StartInfo()
-    {
-        var start = new ProcessStartInfo(Binary, Arguments)
-        {
-            WorkingDirectory = "/",
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-
-        // Only the location of the runtime is inherited, which a build that is not self-contained needs.
-        var root = Environment.GetEnvironmentVariable("DOTNET_ROOT");
-        start.Environment.Clear();
-        start.Environment["PATH"] = Folders;
-        if (root is { Length: > 0 })
-            start.Environment["DOTNET_ROOT"] = root;
-        foreach (var (name, value) in Settings)
-            start.Environment[name] = value;
-        return start;
-    }
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int pid, int signal);
+    internal static void Kill(int pid) => _ = LibC.kill(pid, LibC.SIGKILL);
 }

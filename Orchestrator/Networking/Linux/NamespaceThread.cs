@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Networking.Linux;
 
@@ -9,17 +10,13 @@ namespace Orchestrator.Networking.Linux;
 /// Makes sockets and starts programs in a network namespace: they belong to the one of the thread that makes them, and
 /// that thread is good for nothing else afterwards.
 /// </summary>
-internal static partial class NamespaceThread
+internal static class NamespaceThread
 {
-    private const int NetworkSpace = 0x40000000;
-
     /// <summary>With less than 128 KB left a task would be run by another thread.</summary>
     private const int StackBytes = 256 * 1024;
 
-    private const int InternetFamily = 2;
     private const int NetlinkFamily = 16;
     private const int Icmp = 1;
-    private const int CloseOnExec = 0x80000;
 
     /// <param name="space">path of the namespace; empty: our own</param>
     /// <param name="work">must be short</param>
@@ -35,7 +32,7 @@ internal static partial class NamespaceThread
         var there = new Task(() =>
         {
             using var handle = File.OpenHandle(space);
-            if (SetNamespace(handle, NetworkSpace) != 0)
+            if (LibC.setns(handle, LibC.CLONE_NEWNET) != 0)
                 throw new Win32Exception();
             work();
         });
@@ -59,7 +56,7 @@ internal static partial class NamespaceThread
     /// <param name="type">a raw one is for ICMP</param>
     /// <exception cref="NetworkException">it cannot be had there</exception>
     internal static Socket OpenSocket(string space, SocketType type) => new(
-        new SafeSocketHandle(Open(space, InternetFamily, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
+        new SafeSocketHandle(Open(space, LibC.AF_INET, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
 
     /// <summary>A netlink socket in that namespace. Each write and each read is one message.</summary>
     /// <param name="protocol">from <c>linux/netlink.h</c>; the default is rtnetlink</param>
@@ -73,17 +70,11 @@ internal static partial class NamespaceThread
         Run(space, () =>
         {
             // .NET has the kernel's numbers for these three.
-            made = MakeSocket(family, (int)type | CloseOnExec, protocol);
-            error = made < 0 ? Marshal.GetLastPInvokeError() : 0;
+            made = LibC.socket(family, (int)type | LibC.O_CLOEXEC, protocol);
+            error = made < 0 ? Errno.Last : 0;
         });
         return made >= 0
             ? made
             : throw new NetworkException($"cannot create a socket in {space}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
-
-    [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]
-    private static partial int MakeSocket(int family, int kind, int protocol);
-
-    [LibraryImport("libc", EntryPoint = "setns", SetLastError = true)]
-    private static partial int SetNamespace(SafeFileHandle space, int kind);
 }

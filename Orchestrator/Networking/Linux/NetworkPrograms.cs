@@ -1,14 +1,11 @@
 using System.ComponentModel;
-using System.Diagnostics;
-using Orchestrator.Primitives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Networking.Linux;
 
 /// <summary>Runs the host's programs for networks: <c>ip</c>, <c>nft</c>, <c>conntrack</c>, <c>sysctl</c>.</summary>
 public sealed class NetworkPrograms(TimeProvider time)
 {
-    private const string Folders = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-    private const int NoSuchFile = 2;
     private const int LongestComplaint = 2000;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
@@ -20,35 +17,30 @@ public sealed class NetworkPrograms(TimeProvider time)
         string space, ImmutableArray<string> command, string input, CancellationToken ct)
     {
         using var process = Start(space, command);
-        var answer = await ProgramAnswer.OfAsync(process, input, Patience, time, ct)
+        var answer = await process.CaptureAsync(input, Patience, time, ct)
             ?? throw new NetworkException($"{command[0]} did not finish within {Patience.TotalSeconds} seconds");
         return answer.ExitCode == 0 ? answer.Output : throw Failed(command, answer.Errors);
     }
 
     /// <summary>A program is where the thread is that starts it: so no other one needs to lead it there.</summary>
-    private static Process Start(string space, ImmutableArray<string> command)
+    private static ChildProcess Start(string space, ImmutableArray<string> command)
     {
-        Process? process = null;
+        ChildProcess? process = null;
         NamespaceThread.Run(space, () => process = Start(command));
         return process!;
     }
 
-    private static Process Start(ImmutableArray<string> command)
+    private static ChildProcess Start(ImmutableArray<string> command)
     {
-        var start = new ProcessStartInfo(command[0], command.Skip(1))
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        var start = ChildProcess.Piped(command[0], command.Skip(1));
         start.Environment.Clear();
-        start.Environment["PATH"] = Folders;
+        start.Environment["PATH"] = ChildProcess.DefaultPath;
         start.Environment["LC_ALL"] = "C";
         try
         {
-            return Process.Start(start) ?? throw Missing(command[0]);
+            return ChildProcess.Start(start);
         }
-        catch (Win32Exception e) when (e.NativeErrorCode == NoSuchFile)
+        catch (Win32Exception e) when (e.NativeErrorCode == Errno.ENOENT)
         {
             throw Missing(command[0]);
         }

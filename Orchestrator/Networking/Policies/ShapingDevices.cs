@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using Orchestrator.Networking.Linux;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Networking.Policies;
 
@@ -11,7 +11,7 @@ namespace Orchestrator.Networking.Policies;
 /// names derive from the task's lowest IPv4 address, so that the network helper finds them without further state.
 /// </summary>
 /// <param name="Key">that address in hexadecimal</param>
-internal readonly partial record struct ShapingDevices(string Key)
+internal readonly record struct ShapingDevices(string Key)
 {
     private const int MinBurstPackets = 2;
     private const int MinQueuePackets = 8;
@@ -54,7 +54,7 @@ internal readonly partial record struct ShapingDevices(string Key)
     internal async Task AttachAsync(NetworkPrograms programs, string router, string link, CancellationToken ct)
     {
         string[] names = [In, Out];
-        NamespaceThread.Run(router, () => names = Array.FindAll(names, name => IndexOf(name) != 0));
+        NamespaceThread.Run(router, () => names = Array.FindAll(names, name => LibC.if_nametoindex(name) != 0));
         if (names.Length > 0)
             await programs.RunAsync(router, Tc, Redirect(link, names.Contains), ct);
     }
@@ -66,7 +66,4 @@ internal readonly partial record struct ShapingDevices(string Key)
                 + $"filter add dev {link} {hook} protocol all pref 2 u32 match u32 0 0 "
                 + $"action mirred egress redirect dev {device}\n"
             : "");
-
-    [LibraryImport("libc", EntryPoint = "if_nametoindex", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial uint IndexOf(string name);
 }

@@ -1,6 +1,6 @@
 using System.Formats.Tar;
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Primitives.Tunnels;
 
 namespace Orchestrator.Primitives.Archives;
@@ -198,9 +198,9 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     {
         if (FileCalls.OpenDirectory(parent, path[^1]) is { } existing)
             return existing;
-        if (Marshal.GetLastPInvokeError() == FileCalls.NoSuchFile && createMode is { } mode
+        if (Errno.Last == Errno.ENOENT && createMode is { } mode
             && !FileCalls.CreateDirectory(parent, path[^1], mode)
-            && Marshal.GetLastPInvokeError() != FileCalls.AlreadyExists)
+            && Errno.Last != Errno.EEXIST)
             throw FileCalls.Failure("create", Show(path));
         return FileCalls.OpenDirectory(parent, path[^1])
             ?? throw FileCalls.Failure("open (without following symbolic links) the directory", Show(path));

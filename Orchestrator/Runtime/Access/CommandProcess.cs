@@ -1,3 +1,4 @@
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Runtime.Access;
@@ -5,9 +6,6 @@ namespace Orchestrator.Runtime.Access;
 /// <summary>The process of a client's command, which leads its own session and process group.</summary>
 internal sealed class CommandProcess(ProcEntry leader)
 {
-    private const int SigHangUp = 1;
-    private const int SigContinue = 18;
-
     /// <summary>Each round kills the processes that were forked during the previous one.</summary>
     private const int MaxKillRounds = 10;
 
@@ -19,8 +17,8 @@ internal sealed class CommandProcess(ProcEntry leader)
     /// <summary>Signals the whole process group, as a terminal does.</summary>
     public void Signal(int signal)
     {
-        if (IsRunning && Native.Kill(-leader.Pid, signal) < 0)
-            _ = Native.Kill(leader.Pid, signal);
+        if (IsRunning && LibC.kill(-leader.Pid, signal) < 0)
+            _ = LibC.kill(leader.Pid, signal);
     }
 
     /// <summary>Sends SIGHUP to the session and its descendants, and SIGKILL after a grace period.</summary>
@@ -29,14 +27,14 @@ internal sealed class CommandProcess(ProcEntry leader)
         var members = Members([]);
         foreach (var member in members)
         {
-            _ = Native.Kill(member.Pid, SigHangUp);
-            _ = Native.Kill(member.Pid, SigContinue);
+            _ = LibC.kill(member.Pid, LibC.SIGHUP);
+            _ = LibC.kill(member.Pid, LibC.SIGCONT);
         }
         for (var start = time.GetTimestamp(); members.Exists(Lives) && time.GetElapsedTime(start) < Grace;)
             await Task.Delay(PollInterval, time);
         for (var round = 0; round < MaxKillRounds && (members = Members(members)).Count > 0; round++)
             foreach (var member in members)
-                _ = Native.Kill(member.Pid, Native.SigKill);
+                _ = LibC.kill(member.Pid, LibC.SIGKILL);
     }
 
     private static bool Lives(ProcEntry process) => ProcFiles.Lives(process.Pid, process.StartTicks);

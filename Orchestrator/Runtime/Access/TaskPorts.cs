@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Primitives.Tunnels;
 using Orchestrator.Runtime.Processes;
 
@@ -57,14 +58,14 @@ internal static class TaskPorts
         try
         {
             if (new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget)
-                TaskSpace.Enter(path, Native.NewNetwork);
+                TaskSpace.Enter(path, LibC.CLONE_NEWNET);
         }
         catch (Exception e) when (e is Win32Exception or UnauthorizedAccessException)
         {
             throw new TaskAccessException(
                 TaskFailure.Failed, $"port forwarding needs a root daemon on the task's node: {e.Message}");
         }
-        var number = family == AddressFamily.InterNetwork ? Native.InternetFamily : InternetFamily6;
-        return Native.Socket(number, Streams | Native.CloseOnExec, 0);
+        var number = family == AddressFamily.InterNetwork ? LibC.AF_INET : InternetFamily6;
+        return LibC.socket(number, Streams | LibC.O_CLOEXEC, 0);
     }
 }

@@ -1,15 +1,14 @@
-using System.Buffers.Binary;
 using System.ComponentModel;
-using System.Runtime.InteropServices;
 using System.Text;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Docker;
 
 /// <summary>The daemon's sockets that tasks get when they mount the engine's.</summary>
 /// <param name="Own">the daemon's API socket</param>
 /// <param name="Engine">the engine's socket</param>
-public sealed partial record TaskSockets(string Own, string Engine)
+public sealed record TaskSockets(string Own, string Engine)
 {
     /// <summary>The kernel's limit for the path of a socket.</summary>
     private const int MaxPathBytes = 107;
@@ -58,13 +57,12 @@ public sealed partial record TaskSockets(string Own, string Engine)
     /// <exception cref="RuntimeException">Unavailable: the engine's socket is missing</exception>
     public void CopyPermissions()
     {
-        const int CurrentDirectory = -100, ModeAndOwner = 0x1a, StatxBytes = 256, GroupOffset = 24;
-        var status = new byte[StatxBytes];
-        if (Statx(CurrentDirectory, Engine, 0, ModeAndOwner, status) != 0)
+        const uint ModeAndOwner = 0x1a;
+        if (LibC.statx(LibC.AT_FDCWD, Engine, 0, ModeAndOwner, out var status) != 0)
             throw new RuntimeException(RuntimeFailure.Unavailable, $"{Engine}: {new Win32Exception().Message}");
         foreach (var path in new[] { Full, ReadOnly }.Where(File.Exists))
             // Without root, the daemon keeps its own group and the narrow mode.
-            if (Chown(path, uint.MaxValue, BinaryPrimitives.ReadUInt32LittleEndian(status.AsSpan(GroupOffset))) == 0)
+            if (LibC.chown(path, uint.MaxValue, status.Group) == 0)
                 File.SetUnixFileMode(path, File.GetUnixFileMode(Engine));
     }
 
@@ -80,10 +78,4 @@ public sealed partial record TaskSockets(string Own, string Engine)
         ? socket != ReadOnly
         : new[] { Own, Full, Engine }.Any(
             path => Normalize(path).StartsWith(Normalize(source) + "/", StringComparison.Ordinal));
-
-    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Statx(int directory, string path, int flags, int mask, [Out] byte[] status);
-
-    [LibraryImport("libc", EntryPoint = "chown", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Chown(string path, uint user, uint group);
 }

@@ -1,5 +1,5 @@
-using System.Runtime.InteropServices;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Runtime.Docker;
@@ -37,7 +37,7 @@ internal sealed class VolumeSubpaths(string root)
         if (isEmulated && mounts.Except(reached.Select(volume => volume.Mount)).FirstOrDefault() is { } other)
             throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {other.Target}: before Docker Engine 26, "
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
-        if (reached.Length == 0 || (!isEmulated && Native.EffectiveUser() != 0))
+        if (reached.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create();
         var pins = isEmulated ? PinsOf(task.Name) : "";
         try
@@ -102,7 +102,7 @@ internal sealed class VolumeSubpaths(string root)
             return;
         RemovePins(pins);
         Directory.CreateDirectory(pins, Passage);
-        Check(Native.Mount("swarmnet", pins, "tmpfs", Native.NoSetUser | Native.NoDevices, "mode=700,size=64k"));
+        Check(LibC.mount("swarmnet", pins, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k"));
         for (var index = 0; index < count; index++)
             Directory.CreateDirectory($"{pins}/{index}");
     }
@@ -128,9 +128,9 @@ internal sealed class VolumeSubpaths(string root)
             Directory.CreateDirectory(pin);
         else
             File.Open(pin, FileMode.CreateNew).Dispose();
-        if (Native.Mount(entry.HandlePath, pin, null, Native.Bind, null) == 0)
+        if (LibC.mount(entry.HandlePath, pin, null, LibC.MS_BIND, null) == 0)
             return;
-        var failure = new IOException(Marshal.GetLastPInvokeErrorMessage());
+        var failure = new IOException(Errno.Message);
         Unmount(Path.GetDirectoryName(pin)!); // nothing may start with the empty mount point
         throw failure;
     }
@@ -152,7 +152,7 @@ internal sealed class VolumeSubpaths(string root)
 
     private static void Unmount(string path)
     {
-        while (Native.Unmount(path, Native.LazyUnmount) == 0)
+        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
         {
             // An interrupted attempt may have left a second mount.
         }
@@ -161,7 +161,7 @@ internal sealed class VolumeSubpaths(string root)
     private static void Check(int result)
     {
         if (result != 0)
-            throw new IOException(Marshal.GetLastPInvokeErrorMessage());
+            throw new IOException(Errno.Message);
     }
 
     private static void Guard(string action, Action work)

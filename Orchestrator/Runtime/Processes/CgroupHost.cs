@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -80,7 +81,7 @@ internal sealed class CgroupHost
         {
             // The directory may exist already, left by a daemon that ran as root.
             Directory.CreateDirectory(directory);
-            return Native.Access(directory, Writable) == 0;
+            return LibC.access(directory, Writable) == 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,6 +1,6 @@
 using System.ComponentModel;
-using System.Runtime.InteropServices;
 using System.Text;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -8,11 +8,8 @@ namespace Orchestrator.Runtime.Processes;
 /// The descriptors between an <see cref="AccessHelper"/> and its command: a pseudo-terminal or three pipes. The
 /// helper's ends are closed when it exits.
 /// </summary>
-internal sealed partial class CommandStreams
+internal sealed class CommandStreams
 {
-    /// <summary><c>O_RDWR | O_NOCTTY</c>.</summary>
-    private const int ReadWriteWithoutControl = 0x2 | 0x100;
-
     private const nuint SetWindowSize = 0x5414;
     private const uint SameGroup = uint.MaxValue;
 
@@ -24,14 +21,14 @@ internal sealed partial class CommandStreams
     {
         if (isTerminal)
         {
-            Input = Check(OpenTerminal(ReadWriteWithoutControl | Native.CloseOnExec));
+            Input = Check(LibC.posix_openpt(LibC.O_RDWR | LibC.O_NOCTTY | LibC.O_CLOEXEC));
             Outputs = [Input];
             var name = new byte[64];
-            Check(UnlockTerminal(Input));
-            Check(-TerminalName(Input, name, (nuint)name.Length));
+            Check(LibC.unlockpt(Input));
+            Check(-LibC.ptsname_r(Input, name, (nuint)name.Length));
             _terminal = Encoding.ASCII.GetString(name, 0, Array.IndexOf(name, (byte)0));
             if (owner is { } user)
-                Check(Native.ChangeOwner(_terminal, user, SameGroup));
+                Check(LibC.lchown(_terminal, user, SameGroup));
             return;
         }
         var (input, output, error) = (Pipe(owner), Pipe(owner), Pipe(owner));
@@ -50,7 +47,7 @@ internal sealed partial class CommandStreams
             return Spawner.StartOnTerminal(command, _terminal);
         var pid = Spawner.Start(command, _commandEnds);
         foreach (var end in _commandEnds)
-            _ = Native.Close(end);
+            _ = LibC.close(end);
         return pid;
     }
 
@@ -58,13 +55,13 @@ internal sealed partial class CommandStreams
     internal void CloseInput()
     {
         if (_terminal is null)
-            _ = Native.Close(Input);
+            _ = LibC.close(Input);
     }
 
     internal void Resize(int columns, int rows)
     {
         if (_terminal is not null)
-            _ = Native.Control(Input, SetWindowSize, [.. Bytes(rows), .. Bytes(columns), 0, 0, 0, 0]);
+            _ = LibC.ioctl(Input, SetWindowSize, [.. Bytes(rows), .. Bytes(columns), 0, 0, 0, 0]);
 
         static byte[] Bytes(int count) => BitConverter.GetBytes((ushort)count);
     }
@@ -72,26 +69,13 @@ internal sealed partial class CommandStreams
     private static int[] Pipe(uint? owner)
     {
         var ends = new int[2];
-        Check(Native.Pipe(ends, Native.CloseOnExec));
+        Check(LibC.pipe2(ends, LibC.O_CLOEXEC));
         if (owner is { } user)
-            Check(ChangeOwner(ends[0], user, SameGroup));
+            Check(LibC.fchown(ends[0], user, SameGroup));
         return ends;
     }
 
     private static int Check(int result) => result >= 0
         ? result
-        : throw new Win32Exception($"cannot create the command's streams: {Marshal.GetLastPInvokeErrorMessage()}");
-
-    [LibraryImport("libc", EntryPoint = "posix_openpt", SetLastError = true)]
-    private static partial int OpenTerminal(int flags);
-
-    [LibraryImport("libc", EntryPoint = "unlockpt", SetLastError = true)]
-    private static partial int UnlockTerminal(int master);
-
-    /// <returns>0, or a positive error number</returns>
-    [LibraryImport("libc", EntryPoint = "ptsname_r", SetLastError = true)]
-    private static partial int TerminalName(int master, [Out] byte[] name, nuint length);
-
-    [LibraryImport("libc", EntryPoint = "fchown", SetLastError = true)]
-    private static partial int ChangeOwner(int descriptor, uint user, uint group);
+        : throw new Win32Exception($"cannot create the command's streams: {Errno.Message}");
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -22,7 +23,7 @@ internal sealed class HostAccounts(string directory = "/etc")
     {
         var parts = user.Split(':', 2);
         if (parts[0] is "" or "-")
-            parts[0] = $"{Native.EffectiveUser()}";
+            parts[0] = $"{LibC.geteuid()}";
         var entry = Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Matches(fields, parts[0]));
         var id = entry is not null ? Number(entry[2]) : Number(parts[0]);
         if (id is null)

@@ -2,6 +2,7 @@ using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Model.Words;
 using Orchestrator.Primitives.Archives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -20,7 +21,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     internal ImmutableArray<MountPlan> Plan(RuntimeTask task)
     {
         ImmutableArray<MountPlan> own = [.. task.Container.Mounts.Select((mount, i) => Plan(task, mount, i))];
-        if (!own.IsEmpty && Native.EffectiveUser() != 0)
+        if (!own.IsEmpty && LibC.geteuid() != 0)
             Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
         volumes.Require(task);
         var shared = task.Shared.Where(source => source.Dependency.Volumes).SelectMany(MountsOf);

@@ -1,6 +1,6 @@
 using System.ComponentModel;
-using System.Runtime.InteropServices;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -34,8 +34,8 @@ internal sealed class OutputPump : IDisposable
     /// <summary>From here the task alone holds the writing ends: the pipes end with it.</summary>
     internal void Begin()
     {
-        _ = Native.Close(Stdout);
-        _ = Native.Close(Stderr);
+        _ = LibC.close(Stdout);
+        _ = LibC.close(Stderr);
         _thread.Start();
     }
 
@@ -46,17 +46,17 @@ internal sealed class OutputPump : IDisposable
         // A pump still at work means a process that cannot be killed: the end of this process closes what it reads.
         if (_thread.IsAlive)
             return;
-        _ = Native.Close(_stdout[0]);
-        _ = Native.Close(_stderr[0]);
+        _ = LibC.close(_stdout[0]);
+        _ = LibC.close(_stderr[0]);
     }
 
     private void Pump()
     {
         var buffer = new byte[16 << 10];
-        Native.PollFd[] fds = [Reading(_stdout[0]), Reading(_stderr[0])];
+        PollFd[] fds = [Reading(_stdout[0]), Reading(_stderr[0])];
         while (fds[0].Fd >= 0 || fds[1].Fd >= 0)
         {
-            if (Native.Poll(fds, 2, -1) < 0)
+            if (LibC.poll(fds, 2, -1) < 0)
                 continue;
             Transfer(ref fds[0], LogStream.Stdout, buffer);
             Transfer(ref fds[1], LogStream.Stderr, buffer);
@@ -66,24 +66,24 @@ internal sealed class OutputPump : IDisposable
     }
 
     /// <summary>A negative descriptor is one that <c>poll</c> passes over.</summary>
-    private void Transfer(ref Native.PollFd source, LogStream stream, byte[] buffer)
+    private void Transfer(ref PollFd source, LogStream stream, byte[] buffer)
     {
         if (source.Fd < 0 || source.Returned == 0)
             return;
-        var count = Native.Read(source.Fd, buffer, buffer.Length);
+        var count = LibC.read(source.Fd, buffer, buffer.Length);
         if (count > 0)
             _log.Append(stream, buffer.AsSpan(0, (int)count));
-        else if (count == 0 || Marshal.GetLastPInvokeError() != Native.ErrorInterrupted)
+        else if (count == 0 || Errno.Last != Errno.EINTR)
             source.Fd = -1;
     }
 
-    private static Native.PollFd Reading(int fd) => new() { Fd = fd, Events = Native.PollIn };
+    private static PollFd Reading(int fd) => new() { Fd = fd, Events = LibC.POLLIN };
 
     private static int[] Pipe()
     {
         var ends = new int[2];
-        if (Native.Pipe(ends, Native.CloseOnExec) != 0)
-            throw new Win32Exception(Marshal.GetLastPInvokeError());
+        if (LibC.pipe2(ends, LibC.O_CLOEXEC) != 0)
+            throw new Win32Exception(Errno.Last);
         return ends;
     }
 }

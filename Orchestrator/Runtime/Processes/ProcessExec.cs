@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Primitives.Tunnels;
 using Orchestrator.Runtime.Access;
 
@@ -64,7 +64,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
     }
 
-    private static HostAccount FindAccount(string user) => Native.EffectiveUser() == 0
+    private static HostAccount FindAccount(string user) => LibC.geteuid() == 0
         ? new HostAccounts().Find(user, [])
         : throw new RuntimeException(
             RuntimeFailure.Rejected, $"cannot switch to user {user}: swarmnet does not run as root on this node");
@@ -124,8 +124,8 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
     private void ReceiveOutput(CommandStreams streams, Task exit, CancellationToken ct)
     {
         using var client = new ChannelStream(channel, _ => { }, ct);
-        Native.PollFd[] outputs =
-            [.. streams.Outputs.Select(fd => new Native.PollFd { Fd = fd, Events = Native.PollIn })];
+        PollFd[] outputs =
+            [.. streams.Outputs.Select(fd => new PollFd { Fd = fd, Events = LibC.POLLIN })];
         var buffer = new byte[TaskFrame.MaxPayloadBytes];
         long? exitedAt = null;
         long bytesAfterExit = 0;
@@ -134,17 +134,17 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             ct.ThrowIfCancellationRequested();
             exitedAt ??= exit.IsCompleted ? time.GetTimestamp() : null;
             var isLate = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
-            var ready = Native.Poll(outputs, (nuint)outputs.Length, isLate ? 0 : PollMilliseconds);
+            var ready = LibC.poll(outputs, (nuint)outputs.Length, isLate ? 0 : PollMilliseconds);
             if (isLate && (ready == 0 || bytesAfterExit > MaxBytesAfterExit))
                 return;
             for (var i = 0; ready > 0 && i < outputs.Length; i++)
             {
                 if (outputs[i].Returned == 0)
                     continue;
-                var count = (int)Native.Read(outputs[i].Fd, buffer, buffer.Length);
+                var count = (int)LibC.read(outputs[i].Fd, buffer, buffer.Length);
                 if (count > 0)
                     client.Send(new(i == 0 ? TaskFrameKind.Data : TaskFrameKind.Stderr, buffer.AsMemory(0, count)));
-                else if (count == 0 || Marshal.GetLastPInvokeError() != Native.ErrorInterrupted)
+                else if (count == 0 || Errno.Last != Errno.EINTR)
                     outputs[i].Fd = -1; // a terminal reports its end as an error
                 bytesAfterExit += exitedAt is null ? 0 : count;
             }

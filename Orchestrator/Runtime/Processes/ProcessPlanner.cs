@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -77,10 +78,10 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     {
         if (spec.User.Length == 0 && spec.Groups.IsEmpty)
             return null;
-        var account = accounts.Find(spec.User.Length == 0 ? $"{Native.EffectiveUser()}" : spec.User, spec.Groups);
-        if (Native.EffectiveUser() == 0)
+        var account = accounts.Find(spec.User.Length == 0 ? $"{LibC.geteuid()}" : spec.User, spec.Groups);
+        if (LibC.geteuid() == 0)
             return account;
-        if (account.User != Native.EffectiveUser() || !spec.Groups.IsEmpty)
+        if (account.User != LibC.geteuid() || !spec.Groups.IsEmpty)
             Unsupported.Reject($"cannot run a task as user {spec.User}: swarmnet does not run as root on this node");
         return null;
     }
@@ -91,7 +92,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         string[] first =
         [
             $"PATH={ProgramPath.Default}",
-            $"HOME={account?.Home ?? accounts.HomeOf(Native.EffectiveUser())}",
+            $"HOME={account?.Home ?? accounts.HomeOf(LibC.geteuid())}",
             $"SWARMNET_TASK_ID={task.TaskId}",
             $"SWARMNET_TASK_NAME={task.Name}",
             $"SWARMNET_SERVICE_NAME={task.ServiceName}",

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -68,9 +69,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
             var plan = PodProcesses.WithOwner(planner.Plan(task, space, ports), given);
             var account = planner.Account(task.Container);
-            task.Files?.GiveTo(account?.User ?? Native.EffectiveUser(), account?.Group ?? 0);
+            task.Files?.GiveTo(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
             task.Files?.AllowExecution();
-            task.Privileges.ServiceAccount?.GiveTo(account?.User ?? Native.EffectiveUser());
+            task.Privileges.ServiceAccount?.GiveTo(account?.User ?? LibC.geteuid());
             var directory = _states.At(id);
             Directory.CreateDirectory(
                 directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
@@ -141,7 +142,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         if (_states.Plan(containerId) is not { } plan)
             return;
         await _health.RemoveAsync(containerId);
-        await _ending.StopAsync(plan with { StopSignal = Native.SigKill }, TimeSpan.Zero, ct);
+        await _ending.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
         TaskEnding.KillLeftovers(plan);
         await _ending.WaitForShimAsync(plan, ct);
         var directory = _states.At(containerId);

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
-using System.Diagnostics;
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime.Access;
 
 namespace Orchestrator.Runtime.Processes;
@@ -23,11 +23,11 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessOb
         states.Require(containerId);
         using var helper = Start(states.At(containerId));
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var complaint = helper.StandardError.ReadToEndAsync(life.Token);
-        var input = SendAsync(request, client, helper.StandardInput.BaseStream, life.Token);
+        var complaint = helper.Errors.ReadToEndAsync(life.Token);
+        var input = SendAsync(request, client, helper.Input, life.Token);
         try
         {
-            await helper.StandardOutput.BaseStream.CopyToAsync(client, ct);
+            await helper.Output.BaseStream.CopyToAsync(client, ct);
             await helper.WaitForExitAsync(ct);
             if (helper.ExitCode != 0)
                 throw new InvalidOperationException(
@@ -39,8 +39,6 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessOb
             // The helper ends its command when its input is closed, and needs no supervision for that.
             await life.CancelAsync();
             await Task.WhenAll(input, complaint).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            helper.StandardOutput.Dispose();
-            helper.StandardError.Dispose();
         }
     }
 
@@ -56,14 +54,14 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessOb
         }
     }
 
-    private Process Start(TaskDirectory directory)
+    private ChildProcess Start(TaskDirectory directory)
     {
         var start = ShimLauncher.StartInfo(options.SelfPath, AccessHelper.Command, directory);
         // A large directory tree needs more memory than a supervisor may use.
         start.Environment.Remove("DOTNET_GCHeapHardLimit");
         try
         {
-            return Process.Start(start)!;
+            return ChildProcess.Start(start);
         }
         catch (Win32Exception e)
         {

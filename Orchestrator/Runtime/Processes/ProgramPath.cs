@@ -1,9 +1,11 @@
+using Orchestrator.Primitives.Linux;
+
 namespace Orchestrator.Runtime.Processes;
 
 /// <summary>Finds programs as a shell does.</summary>
 internal static class ProgramPath
 {
-    internal const string Default = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    internal const string Default = ChildProcess.DefaultPath;
 
     private const UnixFileMode Executable =
         UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -27,28 +28,25 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
     {
         using var patience = new CancellationTokenSource(Patience, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
-        using var process = Process.Start(StartInfo(options.SelfPath, "task-shim", directory))
-            ?? throw new RuntimeException(RuntimeFailure.Unavailable, $"cannot start {options.SelfPath}");
+        using var process = ChildProcess.Start(StartInfo(options.SelfPath, "task-shim", directory));
         try
         {
-            // A shim whose task is to join networks waits for a word. When this ends without one, however, it ends too.
-            await using var word = process.StandardInput;
-
             // The shim closes both when the task runs; it writes nothing more unless it crashes.
-            var complaint = ReadAsync(process.StandardError, either.Token);
-            if (await process.StandardOutput.ReadLineAsync(either.Token) is { } thread)
+            var complaint = ReadAsync(process.Errors, either.Token);
+            if (await process.Output.ReadLineAsync(either.Token) is { } thread)
             {
                 patience.CancelAfter(Timeout.InfiniteTimeSpan);
                 await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Space.Attachments, ct);
                 patience.CancelAfter(Patience);
-                await word.BaseStream.WriteAsync(Go, either.Token);
+                // The shim waits for this byte, and exits if its input is closed without it.
+                await process.Input.WriteAsync(Go, either.Token);
             }
-            await process.StandardOutput.ReadToEndAsync(either.Token);
+            await process.Output.ReadToEndAsync(either.Token);
             return await complaint;
         }
         catch (IOException)
         {
-            return "the supervisor of the task was killed"; // before it took the word
+            return "the supervisor of the task was killed"; // before it read the byte
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -62,24 +60,7 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         return new string(text, 0, await errors.ReadBlockAsync(text, ct)).Trim();
     }
 
-    internal static ProcessStartInfo StartInfo(string program, string command, TaskDirectory directory)
-    {
-        var start = new ProcessStartInfo(program, [command, directory.Path])
-        {
-            WorkingDirectory = "/",
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-
-        // Nothing of the daemon's environment but where its runtime is, when it is not a self-contained file.
-        var root = Environment.GetEnvironmentVariable("DOTNET_ROOT");
-        start.Environment.Clear();
-        start.Environment["PATH"] = ProgramPath.Default;
-        if (root is { Length: > 0 })
-            start.Environment["DOTNET_ROOT"] = root;
-        foreach (var (name, value) in Settings)
-            start.Environment[name] = value;
-        return start;
-    }
+    internal static ProcessStartInfo StartInfo(string program, string command, TaskDirectory directory) =>
+        ChildProcess.Helper(
+            program, [command, directory.Path], Settings, Environment.GetEnvironmentVariable("DOTNET_ROOT"));
 }

@@ -1,12 +1,10 @@
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
 /// <summary>What the shim asks of the kernel.</summary>
 internal static class ShimProcess
 {
-    private const nint Ignore = 1;
-
     /// <summary>022 in octal: what programs expect; the daemon's own mask is stricter.</summary>
     private const uint UsualFileMask = 0x12;
 
@@ -23,20 +21,20 @@ internal static class ShimProcess
     /// </summary>
     internal static void Detach()
     {
-        _ = Native.SetSid();
-        _ = Native.FileMask(UsualFileMask);
+        _ = LibC.setsid();
+        _ = LibC.umask(UsualFileMask);
         foreach (var signal in EndingSignals)
-            Native.Signal(signal, Ignore);
-        _ = Native.ProcessControl(Native.SetChildSubreaper, 1, 0, 0, 0);
+            LibC.signal(signal, LibC.SIG_IGN);
+        _ = LibC.prctl(LibC.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
         Directory.SetCurrentDirectory("/");
         foreach (var entry in Directory.GetFiles("/proc/self/fd"))
             if (int.TryParse(Path.GetFileName(entry), out var fd) && fd > 2 && IsInherited(fd))
-                _ = Native.Close(fd);
+                _ = LibC.close(fd);
     }
 
     /// <summary>Everything this runtime opens closes on exec: what does not came from the parent.</summary>
     private static bool IsInherited(int fd) =>
-        Native.FileControl(fd, Native.GetFdFlags, 0) is >= 0 and var flags && (flags & Native.FdCloseOnExec) == 0;
+        LibC.fcntl(fd, LibC.F_GETFD, 0) is >= 0 and var flags && (flags & LibC.FD_CLOEXEC) == 0;
 
     /// <summary>
     /// Points standard input, output and error to nothing, and the copies that the managed runtime keeps of them.
@@ -47,7 +45,7 @@ internal static class ShimProcess
         string[] standard = [Target("0"), Target("1"), Target("2")];
         foreach (var entry in Directory.GetFiles("/proc/self/fd"))
             if (standard.Contains(Target(Path.GetFileName(entry))) && int.TryParse(Path.GetFileName(entry), out var fd))
-                _ = Native.Duplicate((int)nothing.DangerousGetHandle(), fd);
+                _ = LibC.dup2((int)nothing.DangerousGetHandle(), fd);
 
         static string Target(string fd) => new FileInfo($"/proc/self/fd/{fd}").LinkTarget ?? "";
     }
@@ -58,10 +56,10 @@ internal static class ShimProcess
     {
         while (true)
         {
-            var ended = Native.WaitPid(-1, out var status, 0);
+            var ended = LibC.waitpid(-1, out var status, 0);
             if (ended == pid)
                 return ExitCode(status);
-            if (ended < 0 && Marshal.GetLastPInvokeError() != Native.ErrorInterrupted)
+            if (ended < 0 && Errno.Last != Errno.EINTR)
                 return -1;
         }
     }
@@ -71,22 +69,22 @@ internal static class ShimProcess
     /// </summary>
     internal static void KillRest(int pid, TaskCgroup cgroup)
     {
-        _ = Native.Kill(-pid, Native.SigKill);
+        _ = LibC.kill(-pid, LibC.SIGKILL);
         cgroup.Kill();
         var begin = Environment.TickCount64;
         while (Environment.TickCount64 - begin < KillPatience.TotalMilliseconds)
         {
-            while (Native.WaitPid(-1, out _, Native.NoHang) > 0)
+            while (LibC.waitpid(-1, out _, LibC.WNOHANG) > 0)
                 continue;
-            if (Native.WaitPid(-1, out _, Native.NoHang) < 0)
+            if (LibC.waitpid(-1, out _, LibC.WNOHANG) < 0)
                 return;
             foreach (var entry in ProcFiles.Descendants(Environment.ProcessId))
-                _ = Native.Kill(entry.Pid, Native.SigKill);
+                _ = LibC.kill(entry.Pid, LibC.SIGKILL);
             Pause(milliseconds: 5);
         }
     }
 
-    internal static void Pause(int milliseconds) => _ = Native.Poll([], 0, milliseconds);
+    internal static void Pause(int milliseconds) => _ = LibC.poll([], 0, milliseconds);
 
     private static int ExitCode(int status)
     {

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -89,7 +90,7 @@ internal sealed class SpacePlanner(ProcessObserver states)
 
     private static void RequireRoot(string what)
     {
-        if (Native.EffectiveUser() != 0)
+        if (LibC.geteuid() != 0)
             throw Refused($"cannot give a task {what}: swarmnet does not run as root on this node");
     }
 

@@ -1,11 +1,11 @@
 using System.ComponentModel;
 using System.Globalization;
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
 /// <summary>The user of a task, which its plan records as the last <c>setpriv</c> call before the program.</summary>
-internal static partial class TaskAccount
+internal static class TaskAccount
 {
     /// <summary>The program, three options and <c>--</c>.</summary>
     private const int SwitchWords = 5;
@@ -27,9 +27,9 @@ internal static partial class TaskAccount
     /// <summary>Changes the user of all threads of this process, permanently.</summary>
     internal static void Become(HostAccount? account)
     {
-        if (account is not null && (SetGroups((nuint)account.Groups.Length, account.Groups.AsSpan()) < 0
-            || SetGroup(account.Group) < 0 || SetUser(account.User) < 0))
-            throw new Win32Exception($"cannot become the task's user: {Marshal.GetLastPInvokeErrorMessage()}");
+        if (account is not null && (LibC.setgroups((nuint)account.Groups.Length, account.Groups.AsSpan()) < 0
+            || LibC.setgid(account.Group) < 0 || LibC.setuid(account.User) < 0))
+            throw new Win32Exception($"cannot become the task's user: {Errno.Message}");
     }
 
     private static ImmutableArray<uint> Numbers(string option) =>
@@ -37,13 +37,4 @@ internal static partial class TaskAccount
         .. option.Split('=')[1].Split(',', StringSplitOptions.RemoveEmptyEntries)
             .Select(number => uint.Parse(number, CultureInfo.InvariantCulture)),
     ];
-
-    [LibraryImport("libc", EntryPoint = "setgroups", SetLastError = true)]
-    private static partial int SetGroups(nuint count, ReadOnlySpan<uint> groups);
-
-    [LibraryImport("libc", EntryPoint = "setgid", SetLastError = true)]
-    private static partial int SetGroup(uint group);
-
-    [LibraryImport("libc", EntryPoint = "setuid", SetLastError = true)]
-    private static partial int SetUser(uint user);
 }

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -58,7 +59,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
             if (TryWrite($"{PathOf(group)}/cgroup.kill", "1"))
                 continue;
             foreach (var pid in Pids(group))
-                _ = Native.Kill(pid, Native.SigKill);
+                _ = LibC.kill(pid, LibC.SIGKILL);
         }
     }
 

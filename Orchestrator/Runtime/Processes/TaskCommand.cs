@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -12,39 +13,14 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     internal async Task<CommandEnd> RunAsync(
         ImmutableArray<string> command, TimeSpan limit, TimeProvider time, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
         using var mounts = plan.Space.IsHost ? null : TaskSpace.OpenTrustedMounts(pid);
-        using var process = Process.Start(StartInfo(command, mounts))
-            ?? throw new IOException($"{command[0]} did not start");
+        using var process = ChildProcess.Start(StartInfo(command, mounts));
         var output = new OutputTail();
-        try
-        {
-            process.StandardInput.Close();
-            await Task.WhenAll(
-                output.AddAllAsync(process.StandardOutput.BaseStream, either.Token),
-                output.AddAllAsync(process.StandardError.BaseStream, either.Token),
-                process.WaitForExitAsync(either.Token));
-            return new CommandEnd(process.ExitCode, output.Text);
-        }
-        catch (OperationCanceledException)
-        {
-            Kill(process);
-            ct.ThrowIfCancellationRequested();
-            return new CommandEnd(null, output.Text);
-        }
-    }
+        var code = await process.RunAsync("", ReadAsync, limit, time, ct);
+        return new CommandEnd(code, output.Text);
 
-    private static void Kill(Process process)
-    {
-        try
-        {
-            process.Kill(entireProcessTree: true);
-        }
-        catch (AggregateException)
-        {
-            // One of another user, which this daemon may not end.
-        }
+        Task ReadAsync(CancellationToken token) => Task.WhenAll(
+            output.AddAllAsync(process.Output.BaseStream, token), output.AddAllAsync(process.Errors.BaseStream, token));
     }
 
     private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
@@ -52,13 +28,8 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
         var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
         var entry = plan.Space.IsHost ? [] : SpaceEntry.Into(pid, mounts, plan.Directory);
         ImmutableArray<string> words = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
-        var start = new ProcessStartInfo(words[0], words[1..])
-        {
-            WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/",
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        var start = ChildProcess.Piped(words[0], words[1..]);
+        start.WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/";
         start.Environment.Clear();
         foreach (var variable in plan.Env)
             if (variable.IndexOf('=', StringComparison.Ordinal) is var split and > 0)

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -39,7 +39,7 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
     /// </summary>
     internal void Kill(ProcessPlan plan)
     {
-        Signal(plan, Native.SigKill);
+        Signal(plan, LibC.SIGKILL);
         if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { ShimLives: false })
             KillLeftovers(plan);
     }
@@ -55,7 +55,7 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
         var mark = $"SWARMNET_TASK_ID={plan.TaskId}";
         foreach (var entry in ProcFiles.All())
             if (ProcFiles.TryRead($"/proc/{entry.Pid}/environ").Split('\0').Contains(mark))
-                _ = Native.Kill(entry.Pid, Native.SigKill);
+                _ = LibC.kill(entry.Pid, LibC.SIGKILL);
         cgroup.Remove();
     }
 
@@ -64,10 +64,10 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
         // Checked right before: a pid that now belongs to another process must not get the signal.
         if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { TaskLives: true } run)
             return true;
-        if (Native.Kill(-run.Pid, signal) == 0 || Marshal.GetLastPInvokeError() == Native.ErrorNoProcess)
+        if (LibC.kill(-run.Pid, signal) == 0 || Errno.Last == Errno.ESRCH)
             return true;
         throw new RuntimeException(
-            RuntimeFailure.Unavailable, $"cannot signal task {plan.TaskId}: {Marshal.GetLastPInvokeErrorMessage()}");
+            RuntimeFailure.Unavailable, $"cannot signal task {plan.TaskId}: {Errno.Message}");
     }
 
     private bool IsRunning(ProcessPlan plan) => states.Observe(plan).State == ContainerState.Running;

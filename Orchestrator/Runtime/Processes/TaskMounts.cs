@@ -1,7 +1,7 @@
 using System.ComponentModel;
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Orchestrator.Primitives.Archives;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -9,16 +9,12 @@ namespace Orchestrator.Runtime.Processes;
 /// Mounts a task's directories in the calling thread's own mount namespace. A missing target is never created on the
 /// host: its nearest existing ancestor is shadowed by a tmpfs, into which the ancestor's entries are bound.
 /// </summary>
-internal sealed partial class TaskMounts(TaskDirectory directory)
+internal sealed class TaskMounts(TaskDirectory directory)
 {
     private const int MaxShadowedEntries = 10_000;
-    private const uint ReadOnly = 1;
-    private const uint Move = 0x2000;
-    private const uint Unbindable = 0x20000;
-    private const uint Private = 0x40000;
 
     /// <summary>The flags that <c>statvfs</c> and <c>mount</c> share: ro, nosuid, nodev, noexec.</summary>
-    private const uint Restrictions = ReadOnly | Native.NoSetUser | Native.NoDevices | Native.NoPrograms;
+    private const uint Restrictions = LibC.MS_RDONLY | LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC;
 
     /// <summary>Their content is the task's, so no link in them is followed.</summary>
     private readonly List<string> _targets = [];
@@ -43,7 +39,7 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
             foreach (var (mount, source) in sources)
                 Attach(mount, PathOf(source), home);
             foreach (var shadow in _sealed)
-                Restrict(PathOf(shadow), ReadOnly);
+                Restrict(PathOf(shadow), LibC.MS_RDONLY);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -74,14 +70,14 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
         var isFile = !Directory.Exists(source);
         var point = OpenMountPoint(mount.Target, isFile, home);
         var stage = CreateEntry(isFile ? $"{home}/stage.file" : $"{home}/stage", isFile);
-        Mount(source, stage, Native.Bind | Native.Recursive, $"mount {mount.Source}");
+        Mount(source, stage, LibC.MS_BIND | LibC.MS_REC, $"mount {mount.Source}");
         // A named volume may hold the files of other tasks, other nodes and backups.
-        var flags = (mount.ReadOnly ? ReadOnly : 0)
-            | (mount.Volume.Length > 0 ? Native.NoSetUser | Native.NoDevices : 0);
+        var flags = (mount.ReadOnly ? LibC.MS_RDONLY : 0)
+            | (mount.Volume.Length > 0 ? LibC.MS_NOSUID | LibC.MS_NODEV : 0);
         if (flags != 0)
             Restrict(stage, flags);
         _targets.Add(RealPath(point));
-        Mount(stage, PathOf(point), Move, $"mount {mount.Source} at {mount.Target}");
+        Mount(stage, PathOf(point), LibC.MS_MOVE, $"mount {mount.Source} at {mount.Target}");
     }
 
     private SafeFileHandle OpenMountPoint(string target, bool isFile, string home)
@@ -109,16 +105,16 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
             throw new IOException($"{path} has more than {MaxShadowedEntries} entries: create the target on the host");
         var facts = FileCalls.Stat(path, followsLink: true)!;
         var options = $"mode={Convert.ToString((int)facts.Mode, 8)},uid={(uint)facts.User},gid={(uint)facts.Group}";
-        Check(Native.Mount("none", stage, "tmpfs", Native.NoSetUser | Native.NoDevices, options), "mount a tmpfs");
+        Check(LibC.mount("none", stage, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, options), "mount a tmpfs");
         // Else the entry that contains the stage would bring a copy of the stage along.
-        Mount("none", stage, Unbindable, "prepare a tmpfs");
+        Mount("none", stage, LibC.MS_UNBINDABLE, "prepare a tmpfs");
         foreach (var entry in entries)
             BindEntry(entry, Path.Join(stage, Path.GetFileName(entry)));
-        Mount("none", stage, Private, "prepare a tmpfs");
+        Mount("none", stage, LibC.MS_PRIVATE, "prepare a tmpfs");
         var shadow = Keep(FileCalls.OpenRoot(stage));
-        Mount(stage, path, Move, $"mount a tmpfs at {path}");
+        Mount(stage, path, LibC.MS_MOVE, $"mount a tmpfs at {path}");
         if (path == "/")
-            Check(ChangeRoot(PathOf(shadow)), "change the task's root directory");
+            Check(LibC.chroot(PathOf(shadow)), "change the task's root directory");
         if (path != "/run" && !facts.Mode.HasFlag(UnixFileMode.OtherWrite))
             _sealed.Add(shadow);
     }
@@ -127,9 +123,9 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
     {
         if (new FileInfo(entry).LinkTarget is { } link)
             File.CreateSymbolicLink(copy, link);
-        else if (Native.Mount(
-                entry, CreateEntry(copy, !Directory.Exists(entry)), null, Native.Bind | Native.Recursive, null) < 0
-            && Marshal.GetLastPInvokeError() != FileCalls.NoSuchFile)
+        else if (LibC.mount(
+                entry, CreateEntry(copy, !Directory.Exists(entry)), null, LibC.MS_BIND | LibC.MS_REC, null) < 0
+            && Errno.Last != Errno.ENOENT)
             Check(-1, $"mount {entry}");
     }
 
@@ -152,7 +148,8 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
         Keep(handle);
         if (isNew)
         {
-            Check(ChangeOwner(handle, facts.User, facts.Group), $"change the owner of {what}");
+            Check(LibC.fchown((int)handle.DangerousGetHandle(), (uint)facts.User, (uint)facts.Group),
+                $"change the owner of {what}");
             File.SetUnixFileMode(handle, facts.Mode);
         }
         return handle;
@@ -170,11 +167,9 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
     /// <summary>A remount clears the flags that it does not repeat.</summary>
     private static void Restrict(string path, uint flags)
     {
-        const int FlagsIndex = 9; // of struct statvfs on 64-bit systems
-        var status = new ulong[32];
-        Check(StatFileSystem(path, status), "read the flags of a mount");
-        var kept = (uint)status[FlagsIndex] & Restrictions;
-        Mount("none", path, Native.Remount | Native.Bind | flags | kept, "restrict a mount");
+        Check(LibC.statvfs(path, out var status), "read the flags of a mount");
+        var kept = (uint)status.Flags & Restrictions;
+        Mount("none", path, LibC.MS_REMOUNT | LibC.MS_BIND | flags | kept, "restrict a mount");
     }
 
     private SafeFileHandle Keep(SafeFileHandle handle)
@@ -191,16 +186,7 @@ internal sealed partial class TaskMounts(TaskDirectory directory)
     private static string RealPath(SafeFileHandle handle) => new FileInfo(PathOf(handle)).LinkTarget!;
 
     private static void Mount(string source, string target, uint flags, string what) =>
-        Check(Native.Mount(source, target, null, flags, null), what);
+        Check(LibC.mount(source, target, null, flags, null), what);
 
     private static void Check(int result, string what) => TaskSpace.Check(result, what);
-
-    [LibraryImport("libc", EntryPoint = "chroot", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ChangeRoot(string path);
-
-    [LibraryImport("libc", EntryPoint = "fchown", SetLastError = true)]
-    private static partial int ChangeOwner(SafeFileHandle file, int user, int group);
-
-    [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int StatFileSystem(string path, [Out] ulong[] status);
 }

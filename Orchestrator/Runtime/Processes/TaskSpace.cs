@@ -3,6 +3,7 @@ using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -60,8 +61,8 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             return;
         InThread(() =>
         {
-            Check(Native.Unshare(Native.OwnDirectory), "unshare the daemon's working directory");
-            Enter(mounts, Native.NewMounts);
+            Check(LibC.unshare(LibC.CLONE_FS), "unshare the daemon's working directory");
+            Enter(mounts, LibC.CLONE_NEWNS);
             foreach (var (source, target) in lost)
                 if (File.Exists(source) && File.Exists(target))
                     Bind(source, target);
@@ -122,7 +123,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             IsolateMounts();
             if (plan.Kind == SpaceKind.Host)
                 return true;
-            Check(Native.Unshare(Native.NewNetwork), "create a network namespace");
+            Check(LibC.unshare(LibC.CLONE_NEWNET), "create a network namespace");
             ReplaceFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // its ports are nobody else's
             RaiseLoopback();
@@ -137,9 +138,9 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
 
     private static void IsolateMounts()
     {
-        Check(Native.Unshare(Native.NewMounts), "create a mount namespace");
+        Check(LibC.unshare(LibC.CLONE_NEWNS), "create a mount namespace");
         // What the host mounts and unmounts later happens here too, so nothing is kept busy; nothing goes back.
-        Check(Native.Mount("none", "/", null, Native.Recursive | Native.Slave, null), "isolate the task's mounts");
+        Check(LibC.mount("none", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null), "isolate the task's mounts");
     }
 
     private TaskSpace? Owner() =>
@@ -171,8 +172,8 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         var word = new byte[1];
         nint count;
         do
-            count = Native.Read(0, word, word.Length);
-        while (count < 0 && Marshal.GetLastPInvokeError() == Native.ErrorInterrupted);
+            count = LibC.read(0, word, word.Length);
+        while (count < 0 && Errno.Last == Errno.EINTR);
         return count == 1;
     }
 
@@ -188,7 +189,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         if (Owner() is { } space && (HasMounts || space.HasMounts))
         {
             // Each of the two sees only its own volumes.
-            Enter($"/proc/{owner.Pid}/ns/net", Native.NewNetwork);
+            Enter($"/proc/{owner.Pid}/ns/net", LibC.CLONE_NEWNET);
             IsolateMounts();
             space.ReplaceFiles();
         }
@@ -200,11 +201,11 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     /// <summary>Moves the calling thread to the network namespace and the trusted mounts of a process.</summary>
     internal static void Follow(int pid)
     {
-        Check(Native.Unshare(Native.OwnDirectory), "unshare the supervisor's working directory");
-        Enter($"/proc/{pid}/ns/net", Native.NewNetwork);
+        Check(LibC.unshare(LibC.CLONE_FS), "unshare the supervisor's working directory");
+        Enter($"/proc/{pid}/ns/net", LibC.CLONE_NEWNET);
         using var mounts = OpenTrustedMounts(pid);
         if (mounts is not null)
-            Enter(mounts, Native.NewMounts);
+            Enter(mounts, LibC.CLONE_NEWNS);
     }
 
     /// <summary>
@@ -218,7 +219,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         var isTrusted = false;
         try
         {
-            var descriptor = Native.Control((int)mounts.DangerousGetHandle(), Native.GetOwningNamespace, []);
+            var descriptor = LibC.ioctl((int)mounts.DangerousGetHandle(), LibC.NS_GET_USERNS, []);
             Check(descriptor, "find the owner of the task's mount namespace");
             using var owner = new SafeFileHandle(descriptor, ownsHandle: true);
             // A kernel without user namespaces has no link for ours.
@@ -240,39 +241,40 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     }
 
     private static void Enter(SafeFileHandle space, int kind) =>
-        Check(Native.SetNamespace((int)space.DangerousGetHandle(), kind), "enter the task's namespace");
+        Check(LibC.setns(space, kind), "enter the task's namespace");
 
     private static void RaiseLoopback()
     {
-        var socket = Native.Socket(Native.InternetFamily, Native.Datagrams | Native.CloseOnExec, 0);
+        var socket = LibC.socket(LibC.AF_INET, LibC.SOCK_DGRAM | LibC.O_CLOEXEC, 0);
         Check(socket, "open a socket");
-        var request = new byte[Native.InterfaceRequestBytes];
+        const byte InterfaceRequestBytes = 40, InterfaceNameBytes = 16, InterfaceUp = 1; // struct ifreq: name, flags
+        var request = new byte[InterfaceRequestBytes];
         "lo"u8.CopyTo(request);
-        request[Native.InterfaceNameBytes] = Native.InterfaceUp;
-        var raised = Native.Control(socket, Native.SetInterfaceFlags, request);
-        _ = Native.Close(socket);
+        request[InterfaceNameBytes] = InterfaceUp;
+        var raised = LibC.ioctl(socket, LibC.SIOCSIFFLAGS, request);
+        _ = LibC.close(socket);
         Check(raised, "bring up the interface lo");
     }
 
     private static void Hide(string path) => Check(
-        Native.Mount("none", path, "tmpfs", Native.NoSetUser | Native.NoDevices | Native.NoPrograms, "mode=755"),
+        LibC.mount("none", path, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC, "mode=755"),
         $"hide {path}");
 
     private static void Bind(string source, string target) =>
-        Check(Native.Mount(source, target, null, Native.Bind, null), $"mount {source} at {target}");
+        Check(LibC.mount(source, target, null, LibC.MS_BIND, null), $"mount {source} at {target}");
 
     /// <summary>A console would cost more memory than all else here.</summary>
     private static void Say(int fd, string line)
     {
         var bytes = Encoding.UTF8.GetBytes(line + "\n");
-        _ = Native.Write(fd, bytes, bytes.Length);
+        _ = LibC.write(fd, bytes, bytes.Length);
     }
 
     internal static void Check(int result, string what)
     {
         if (result >= 0)
             return;
-        var error = Marshal.GetLastPInvokeError();
+        var error = Errno.Last;
         throw new Win32Exception(error, $"cannot {what}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 }

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Processes;
 
@@ -52,12 +53,12 @@ internal static class TasksScope
     {
         try
         {
-            using var process = Process.Start(program,
+            using var process = ChildProcess.Start(new ProcessStartInfo(program,
             [
                 "--scope", "--quiet", "--collect", $"--unit={Name}", "--slice=system.slice", "--property=Delegate=yes",
                 "--property=TasksMax=infinity", // else all tasks together share what systemd gives one service
                 "--description=Tasks of swarmnet", "/bin/sh", "-c", Script, $"{group}/{Keeper}",
-            ]);
+            ]));
             return true;
         }
         catch (Win32Exception)

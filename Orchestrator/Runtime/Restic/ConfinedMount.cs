@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Primitives.Linux;
 using Orchestrator.Runtime.Processes;
 
 namespace Orchestrator.Runtime.Restic;
@@ -42,11 +43,11 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle space) : IDis
 
     private static SafeFileHandle? Enter(string directory)
     {
-        const uint Limits = NoSymlinkFollow | Native.NoDevices | Native.NoSetUser | Native.NoPrograms;
-        if (Native.Unshare(Native.NewMounts) != 0
-            || Native.Mount("", "/", null, Native.Recursive | Native.Slave, null) != 0
-            || Native.Mount(directory, directory, null, Native.Bind, null) != 0
-            || Native.Mount("", directory, null, Native.Remount | Native.Bind | Limits, null) != 0)
+        const uint Limits = NoSymlinkFollow | LibC.MS_NODEV | LibC.MS_NOSUID | LibC.MS_NOEXEC;
+        if (LibC.unshare(LibC.CLONE_NEWNS) != 0
+            || LibC.mount("", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null) != 0
+            || LibC.mount(directory, directory, null, LibC.MS_BIND, null) != 0
+            || LibC.mount("", directory, null, LibC.MS_REMOUNT | LibC.MS_BIND | Limits, null) != 0)
             return null;
         try
         {

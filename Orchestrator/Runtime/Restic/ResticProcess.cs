@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
-using Orchestrator.Runtime.Processes;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Restic;
 
@@ -30,7 +30,6 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
 internal sealed class ResticProcess(
     ResticProgram program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
 {
-    private const int SigInterrupt = 2;
     private const int MaxErrorLines = 8;
 
     /// <summary>If restic exhausts the memory, the kernel must kill restic, not a task.</summary>
@@ -70,7 +69,7 @@ internal sealed class ResticProcess(
         using var process = await StartAsync(call, roots);
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var errors = ReadErrorsAsync(process, call.Vanished);
-        var (reading, writing) = (call.Read(process.StandardOutput.BaseStream, life.Token), WriteAsync());
+        var (reading, writing) = (call.Read(process.Output.BaseStream, life.Token), WriteAsync());
         var isStalled = false;
         try
         {
@@ -92,8 +91,8 @@ internal sealed class ResticProcess(
         async Task WriteAsync()
         {
             if (call.Write is { } write)
-                await write(process.StandardInput.BaseStream, life.Token);
-            process.StandardInput.Close();
+                await write(process.Input, life.Token);
+            process.Input.Close();
         }
     }
 
@@ -106,15 +105,15 @@ internal sealed class ResticProcess(
     }
 
     /// <summary>The kernel kills the child when the thread that started it ends, so that thread waits for it.</summary>
-    private Task<Process> StartAsync(ResticCall call, FileStream? roots)
+    private Task<ChildProcess> StartAsync(ResticCall call, FileStream? roots)
     {
         var start = StartInfo(call, roots);
-        var started = new TaskCompletionSource<Process>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var started = new TaskCompletionSource<ChildProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
         new Thread(() =>
         {
             try
             {
-                var process = Process.Start(start)!;
+                var process = ChildProcess.Start(start);
                 var exited = process.WaitForExitAsync(CancellationToken.None);
                 started.SetResult(process);
                 exited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
@@ -130,20 +129,15 @@ internal sealed class ResticProcess(
     private ProcessStartInfo StartInfo(ResticCall call, FileStream? roots)
     {
         // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
-        var start = new ProcessStartInfo(program.SetPriv,
+        var start = ChildProcess.Piped(program.SetPriv,
         [
             "--pdeathsig", "KILL", "--", "/bin/sh", "-c", WithoutOomProtection, "sh",
             .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
             .. roots is null ? Array.Empty<string>()
                 : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
             .. call.Arguments,
-        ])
-        {
-            WorkingDirectory = call.Directory,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        ]);
+        start.WorkingDirectory = call.Directory;
         // The daemon's own cloud credentials must not be used for a user's repository.
         foreach (var name in start.Environment.Keys.Where(name => !IsInherited(name)).ToArray())
             start.Environment.Remove(name);
@@ -164,7 +158,7 @@ internal sealed class ResticProcess(
 
     /// <returns>false if the process stalled</returns>
     private async Task<bool> WatchAsync(
-        Process process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
+        ChildProcess process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
     {
         var exited = process.WaitForExitAsync(ct);
         var (read, steps, advancedAt) = (0L, Meter.Steps, time.GetTimestamp());
@@ -202,21 +196,21 @@ internal sealed class ResticProcess(
         }
     }
 
-    private async Task StopAsync(Process process)
+    private async Task StopAsync(ChildProcess process)
     {
         if (process.HasExited)
             return;
-        _ = Native.Kill(process.Id, SigInterrupt);
+        _ = LibC.kill(process.Id, LibC.SIGINT);
         var exited = process.WaitForExitAsync(CancellationToken.None);
         await exited.WaitAsync(StopGrace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         process.Kill();
         await exited;
     }
 
-    private async Task<ResticExit> ReadErrorsAsync(Process process, VanishedFiles? vanished)
+    private async Task<ResticExit> ReadErrorsAsync(ChildProcess process, VanishedFiles? vanished)
     {
         var (lines, hasReadErrors) = (new Queue<string>(), false);
-        await ResticRecordStream.ReadLinesAsync(process.StandardError.BaseStream, raw =>
+        await ResticRecordStream.ReadLinesAsync(process.Errors.BaseStream, raw =>
         {
             if (ResticOutput.Parse(raw) is { Item: not null } error && vanished?.Explains(error) == true)
                 return;

@@ -1,23 +1,11 @@
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Restic;
 
 /// <summary>Tells restic's errors about files that were deleted during a backup from real read errors.</summary>
 /// <param name="directory">the directory that is backed up; restic runs in its parent</param>
-internal sealed partial class VanishedFiles(string directory, DateTimeOffset startedAt)
+internal sealed class VanishedFiles(string directory, DateTimeOffset startedAt)
 {
-    private const int NoSuchFile = 2;
-    private const int NotDirectory = 20;
-    private const int CurrentDirectory = -100;
-    private const int NoFollow = 0x100;
-
-    // The masks and the layout of struct statx.
-    private const uint ChangeTime = 0x80;
-    private const uint BirthTime = 0x800;
-    private const int BirthTimeOffset = 80;
-    private const int ChangeTimeOffset = 96;
-    private const int StatxBytes = 256;
-
     public bool Explains(ResticLine error)
     {
         // The scan only estimates the size.
@@ -34,15 +22,10 @@ internal sealed partial class VanishedFiles(string directory, DateTimeOffset sta
     /// <summary>The task may already have created another file with the same name.</summary>
     private bool IsGoneOrNew(string path)
     {
-        var facts = new byte[StatxBytes];
-        if (Statx(CurrentDirectory, path, NoFollow, BirthTime | ChangeTime, facts) < 0)
-            return Marshal.GetLastPInvokeError() is NoSuchFile or NotDirectory;
-        var offset = (BitConverter.ToUInt32(facts) & BirthTime) != 0 ? BirthTimeOffset : ChangeTimeOffset;
-        var milliseconds =
-            (BitConverter.ToInt64(facts, offset) * 1000) + (BitConverter.ToUInt32(facts, offset + 8) / 1_000_000);
-        return milliseconds > startedAt.ToUnixTimeMilliseconds();
+        const uint Times = LibC.STATX_BTIME | LibC.STATX_CTIME;
+        if (LibC.statx(LibC.AT_FDCWD, path, LibC.AT_SYMLINK_NOFOLLOW, Times, out var status) < 0)
+            return Errno.Last is Errno.ENOENT or Errno.ENOTDIR;
+        var created = (status.Mask & LibC.STATX_BTIME) != 0 ? status.Created : status.Changed;
+        return (created.Seconds * 1000) + (created.Nanoseconds / 1_000_000) > startedAt.ToUnixTimeMilliseconds();
     }
-
-    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Statx(int parent, string path, int flags, uint mask, [Out] byte[] facts);
 }

@@ -1,14 +1,11 @@
 using System.IO.Enumeration;
-using System.Runtime.InteropServices;
-using Orchestrator.Runtime.Processes;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.Restic;
 
 /// <summary>The blocking file operations around a backup or a restore.</summary>
-internal static partial class VolumeFiles
+internal static class VolumeFiles
 {
-    private const int CurrentDirectory = -100;
-    private const int NoFollow = 0x100;
     private const long Now = (1 << 30) - 1;
     private const long Unchanged = (1 << 30) - 2;
 
@@ -18,18 +15,11 @@ internal static partial class VolumeFiles
     /// <summary>Flushes the file system. Afterwards, a write to a mapped file updates its timestamp again.</summary>
     public static void Flush(string directory)
     {
-        var descriptor = Open(directory, Native.CloseOnExec);
-        if (descriptor < 0)
+        using var handle = LibC.open(directory, LibC.O_CLOEXEC);
+        if (handle.IsInvalid)
             throw Failure($"cannot open {directory}");
-        try
-        {
-            if (SyncFileSystem(descriptor) < 0)
-                throw Failure($"cannot flush {directory}");
-        }
-        finally
-        {
-            _ = Native.Close(descriptor);
-        }
+        if (LibC.syncfs(handle) < 0)
+            throw Failure($"cannot flush {directory}");
     }
 
     /// <summary>
@@ -52,7 +42,7 @@ internal static partial class VolumeFiles
         };
         long[] accessTimeOnly = [0, Now, 0, Unchanged];
         foreach (var path in recent)
-            if (SetTimes(CurrentDirectory, path, accessTimeOnly, NoFollow) < 0)
+            if (LibC.utimensat(LibC.AT_FDCWD, path, accessTimeOnly, LibC.AT_SYMLINK_NOFOLLOW) < 0)
                 throw Failure($"cannot mark {path} as changed");
     }
 
@@ -69,7 +59,7 @@ internal static partial class VolumeFiles
     public static void Publish(string restored, string directory)
     {
         Flush(restored);
-        if (Rename(restored, directory) < 0)
+        if (LibC.rename(restored, directory) < 0)
             throw Failure($"cannot move the restored files to {directory}");
         Flush(directory);
     }
@@ -80,17 +70,5 @@ internal static partial class VolumeFiles
             Directory.Delete(directory, recursive: true);
     }
 
-    private static IOException Failure(string what) => new($"{what}: {Marshal.GetLastPInvokeErrorMessage()}");
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Open(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]
-    private static partial int SyncFileSystem(int descriptor);
-
-    [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Rename(string from, string to);
-
-    [LibraryImport("libc", EntryPoint = "utimensat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int SetTimes(int directory, string path, [In] long[] times, int flags);
+    private static IOException Failure(string what) => new($"{what}: {Errno.Message}");
 }

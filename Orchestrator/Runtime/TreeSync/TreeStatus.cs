@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Orchestrator.Primitives.Linux;
 
 namespace Orchestrator.Runtime.TreeSync;
 
@@ -10,7 +10,6 @@ internal readonly record struct TreeStamp(ulong Inode, long Size, TreeTime Modif
 /// <summary>The result of <c>statx</c>.</summary>
 internal readonly record struct TreeStatus
 {
-    public const int StatxBytes = 256;
     public const uint OwnerAccess = 0x1c0;
     public const uint TypeMask = 0xf000;
     public const uint Directory = 0x4000;
@@ -42,24 +41,22 @@ internal readonly record struct TreeStatus
 
     public (ulong FileSystem, ulong Inode) Identity => (FileSystem, Stamp.Inode);
 
-    public static TreeStatus FromStatx(ReadOnlySpan<byte> raw)
+    public static TreeStatus FromStatx(in Statx status)
     {
-        var (major, minor) = ((ulong)At<uint>(raw, 128), (ulong)At<uint>(raw, 132));
+        var (major, minor) = ((ulong)status.DeviceMajor, (ulong)status.DeviceMinor);
         return new()
         {
-            Links = At<uint>(raw, 16),
-            User = At<uint>(raw, 20),
-            Group = At<uint>(raw, 24),
-            Mode = At<ushort>(raw, 28),
-            AllocatedBytes = At<long>(raw, 48) * 512,
-            Accessed = TimeAt(raw, 64),
-            Stamp = new(At<ulong>(raw, 32), At<long>(raw, 40), TimeAt(raw, 112), TimeAt(raw, 96)),
+            Links = status.Links,
+            User = status.User,
+            Group = status.Group,
+            Mode = status.Mode,
+            AllocatedBytes = status.Blocks * 512,
+            Accessed = TimeOf(status.Accessed),
+            Stamp = new(status.Inode, status.Size, TimeOf(status.Modified), TimeOf(status.Changed)),
             Device = ((major & 0xfff) << 8) | ((major & ~0xfffUL) << 32) | (minor & 0xff) | ((minor & ~0xffUL) << 12),
-            FileSystem = At<ulong>(raw, 136),
+            FileSystem = status.FileSystem,
         };
     }
 
-    private static TreeTime TimeAt(ReadOnlySpan<byte> raw, int at) => new(At<long>(raw, at), At<uint>(raw, at + 8));
-
-    private static T At<T>(ReadOnlySpan<byte> raw, int at) where T : struct => MemoryMarshal.Read<T>(raw[at..]);
+    private static TreeTime TimeOf(StatxTime time) => new(time.Seconds, time.Nanoseconds);
 }
