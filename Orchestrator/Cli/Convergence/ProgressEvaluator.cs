@@ -19,12 +19,16 @@ internal static class ProgressEvaluator
 
     public static ServiceProgress Evaluate(Observation service)
     {
+        // A replacement on a node that is down, or newer than the node list, still shows that its slot has not ended.
+        var replaced = service.Tasks.Where(task => !service.IsGlobal && IsWanted(task)).Select(task => task.Slot)
+            .ToHashSet();
         var slots = service.Tasks
             .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && Counts(service, task))
             .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
             .OrderBy(group => group.Key, StringComparer.Ordinal)
             .Select(NewestWishFirst)
-            .ToLookup(tasks => service.IsJob || IsWanted(tasks[0]) || IsOver(service, tasks[0]));
+            .ToLookup(tasks => service.IsJob || IsWanted(tasks[0])
+                || (IsOver(service, tasks[0]) && !replaced.Contains(tasks[0].Slot)));
         var current = slots[true].ToList();
         var total = service.IsGlobal ? current.Count : service.Wanted;
         var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
