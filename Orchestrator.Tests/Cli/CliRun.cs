@@ -12,7 +12,7 @@ internal sealed record CliOutcome(int ExitCode, string Out, string Error);
 internal static class CliRun
 {
     public static Task<CliOutcome> RunAsync(FakeDaemon daemon, params string[] args) =>
-        RunAsync(context => context, ["-H", daemon.Address, .. args]);
+        RunAsync(context => context with { Clock = new SkippingClock() }, ["-H", daemon.Address, .. args]);
 
     public static Task<CliOutcome> RunAsync(params string[] args) =>
         RunAsync(context => context, args);

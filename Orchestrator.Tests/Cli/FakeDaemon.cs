@@ -3,7 +3,6 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Tests.Cli;
 
@@ -22,9 +21,8 @@ internal sealed class FakeDaemon : IAsyncDisposable
 
     private FakeDaemon()
     {
-        var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions());
-        builder.Logging.ClearProviders();
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(SocketPath));
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(SocketPath));
         application = builder.Build();
         application.Run(AnswerAsync);
     }
@@ -36,6 +34,9 @@ internal sealed class FakeDaemon : IAsyncDisposable
     public ConcurrentQueue<SeenRequest> Seen { get; } = new();
 
     public Action<SeenRequest>? OnRequest { get; set; }
+
+    /// <summary>By the request's index in <see cref="Seen"/>: a handler that replaces the scripted response, or null.</summary>
+    public Func<int, Func<HttpContext, Task>?>? Fault { get; set; }
 
     public static async Task<FakeDaemon> StartAsync()
     {
@@ -56,6 +57,12 @@ internal sealed class FakeDaemon : IAsyncDisposable
     /// <summary>Replaces all scripted answers of the route.</summary>
     public void Set(string route, string body) => routes[route] = new([(200, Encoding.UTF8.GetBytes(body))]);
 
+    public void Reset()
+    {
+        routes.Clear();
+        Seen.Clear();
+    }
+
     private async Task AnswerAsync(HttpContext context)
     {
         using var reader = new StreamReader(context.Request.Body);
@@ -66,6 +73,11 @@ internal sealed class FakeDaemon : IAsyncDisposable
         };
         Seen.Enqueue(seen);
         OnRequest?.Invoke(seen);
+        if (Fault?.Invoke(Seen.Count - 1) is { } fault)
+        {
+            await fault(context);
+            return;
+        }
         var answer = (Status: 404, Body: "{\"message\":\"page not found\"}"u8.ToArray());
         if (seen.Path.StartsWith("/distribution/", StringComparison.Ordinal))
             answer = (501, "{\"message\":\"no node runs images\"}"u8.ToArray());

@@ -57,8 +57,10 @@ public sealed class ImportCommandTests
         Assert.That((await RunAsync(host, prepare)).Error, Does.Contain("the file differs"));
     }
 
-    [Test]
-    public async Task A_reader_task_that_fails_is_removed()
+    [TestCase(0, "No such image")]
+    [TestCase(3, "No such image")]
+    [TestCase(20, "timed out waiting for the task")]
+    public async Task A_reader_task_that_fails_is_removed_even_after_an_outage(int failedPolls, string error)
     {
         await using var swarm = await SwarmAsync(
             JsonNode.Parse(Shop)!, """[{"ServiceID":"reader","Status":{"State":"rejected","Err":"No such image"}}]""");
@@ -67,8 +69,13 @@ public sealed class ImportCommandTests
         swarm.On("GET /services", "[]").On("GET /services", "[]")
             .On("GET /services", $$$"""[{"ID":"reader","Spec":{"Labels":{"{{{OldSwarmClient.ReaderLabel}}}":"true"} } }]""");
         await using var host = await ClusterAsync();
-        var outcome = await RunAsync(host, "import", "prepare", "--from", swarm.Address, "--read-secrets", "reader:1");
-        Assert.That(outcome.Error, Does.Contain("No such image"));
+        swarm.Fault = _ => swarm.Seen.Last().Path == "/tasks" && swarm.Seen.Any(request => request.Method == "POST") && failedPolls-- > 0
+            ? http => Task.FromResult(http.Response.StatusCode = 503)
+            : null;
+        var outcome = await CliRun.RunAsync(
+            context => context with { Clock = new SkippingClock() },
+            ["-H", AddressOf(host), "import", "prepare", "--from", swarm.Address, "--read-secrets", "reader:1", "--timeout", "10s"]);
+        Assert.That(outcome.Error, Does.Contain(error));
         Assert.That(swarm.Seen.Last().Method, Is.EqualTo("DELETE"));
         Assert.That(host.State.Configs, Is.Empty);
     }

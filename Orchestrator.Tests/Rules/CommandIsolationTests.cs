@@ -11,7 +11,7 @@ public sealed class CommandIsolationTests
     private const string Adapters = "Browser|CredentialHelper|LocalDocker|OutputFile|PrivateFolder|SampleWeb|SecretFile|SecretPrompt|SshStream";
 
     [TestCase(
-        $@"(Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
+        $@"(ChildProcess|LibC|Console|Directory|Dns|DurableFile|Environment|File|PosixSignalRegistration|Process|RandomAccess|ScratchFile|{Adapters})\.\w+"
         + @"|Path\.(Exists|GetTemp\w+)|(Directory|Drive|File|ProcessStart)Info|FileStream|FileSystemWatcher|(Dll|Library)Import|WithHostPaths|new PrivateFolder",
         $"CliContext|{Adapters}", TestName = "Only_adapters_use_files_environment_and_processes")]
     [TestCase("Socket|(Tcp|Udp|Http|Registry)Client|ClientWebSocket|HttpClientHandler|SocketsHttpHandler", "ApiConnection|SampleWeb",
@@ -19,6 +19,9 @@ public sealed class CommandIsolationTests
     [TestCase(@"ApiAddress\.Parse|new ApiAddress|Decorate|FixedAddress", "AddressSelection|ApiAddress|ApiConnection|CliApplication|ClusterContext",
         TestName = "Only_the_global_options_choose_the_daemon")]
     [TestCase("OfProcess|new CliContext", "CliApplication|CliContext", TestName = "Only_the_entry_point_creates_a_context")]
+    // The others pace a display, retry a write, choose a manager or wait for a file lock.
+    [TestCase(@"Task\.Delay|Thread\.Sleep|PeriodicTimer|CreateTimer", "Poller|TopCommand|ContextLogin|DeleteCommand|FailoverHandler|ManagerChoice|ContextStore",
+        TestName = "Only_the_poller_waits_for_the_cluster")]
     public void Names_are_used_only_by_their_owners(string names, string owners)
     {
         var restricted = new Regex($@"^(System\.[\w.]*\b)?({names})$");

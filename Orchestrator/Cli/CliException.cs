@@ -19,11 +19,17 @@ public sealed class CliException(int exitCode, string what, string? where = null
     /// <summary>The API error code; null unless this is an error response of the daemon.</summary>
     public string? Code { get; init; }
 
+    /// <summary>The request failed in a way that a daemon restart or an election explains.</summary>
+    public bool IsTransient { get; init; }
+
     /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>
     public IReadOnlyList<string> ConflictsWith { get; init; } = [];
 
     public static CliException Usage(string what, string? where = null, string? fix = null) =>
         new(Cli.ExitCode.Usage, what, where, fix);
+
+    public static CliException Transient(int exitCode, string what, string where, string? fix = null) =>
+        new(exitCode, what, where, fix) { IsTransient = true };
 
     public void WriteTo(TextWriter error)
     {

@@ -57,6 +57,23 @@ internal sealed class FailoverTests
     }
 
     [Test]
+    public async Task A_wait_survives_the_restart_of_the_only_manager()
+    {
+        var faults = new Queue<string>(["crash-in-body", "crash", "not_manager", "no_leader"]);
+        await using var manager = await LoopbackServer.StartAsync(Authority, http =>
+        {
+            if (http.Request.Method == "POST")
+                return http.Response.WriteAsync("""{"ID":"m"}""");
+            return faults.TryDequeue(out var fault)
+                ? FailAsync(http, fault)
+                : http.Response.WriteAsync("""{"Phase":"completed","EndedAt":"2026-11-20T18:00:00Z"}""");
+        });
+        using var home = HomeFor(manager.Authority);
+        var outcome = await CliRun.RunAsync(context => home.Apply(context) with { Clock = new SkippingClock() }, ["volume", "move", "data", "n1"]);
+        Assert.That((outcome.ExitCode, faults.Count), Is.EqualTo((0, 0)), outcome.Error);
+    }
+
+    [Test]
     public async Task Events_continue_on_another_manager_after_the_last_cursor()
     {
         var printed = new TaskCompletionSource();

@@ -111,6 +111,8 @@ internal static class ApiConnection
         UseCookies = false,
         AllowAutoRedirect = false,
         ConnectTimeout = ConnectTimeout,
+        // Longer than a manager waits for a leader before it refuses an upload.
+        Expect100ContinueTimeout = TimeSpan.FromSeconds(15),
         ActivityHeadersPropagator = null,
     };
 
@@ -156,13 +158,13 @@ internal static class ApiConnection
     public static CliException Explain(ApiAddress address, Exception error)
     {
         if (address.Transport is not null && error is not TimeoutException)
-            return new CliException(
+            return CliException.Transient(
                 ExitCode.Unreachable, "the connection to the daemon failed",
                 $"at {address}: {error.GetBaseException().Message}");
         var cause = error as SocketException ?? error.GetBaseException() as SocketException;
         return cause?.SocketErrorCode switch
         {
-            SocketError.AccessDenied => new CliException(
+            SocketError.AccessDenied => CliException.Transient(
                 ExitCode.Unreachable,
                 "permission denied on the daemon's socket",
                 $"at {address}",
@@ -172,7 +174,7 @@ internal static class ApiConnection
                     NotRunning(address, ReasonOf(address, cause)),
             SocketError.WouldBlock => NotAccepting(address),
             _ when cause is null && error is TimeoutException => Silent(address, error.Message),
-            _ when address.IsTcp => new CliException(
+            _ when address.IsTcp => CliException.Transient(
                 ExitCode.Unreachable, "the daemon closed the connection", $"at {address}: {(cause ?? error).Message}",
                 "If this port uses TLS, import a context, or set SWARMNET_CA_CERT and SWARMNET_TOKEN."),
             _ => NotRunning(address, (cause ?? error).Message),
@@ -183,7 +185,7 @@ internal static class ApiConnection
     public static CliException NotAccepting(ApiAddress address) =>
         Silent(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
 
-    private static CliException Silent(ApiAddress address, string what) => new(
+    private static CliException Silent(ApiAddress address, string what) => CliException.Transient(
         ExitCode.NotConverged, what, $"at {address}", "Check the daemon's log: journalctl -u swarmnet");
 
     /// <summary>A missing socket file comes as "cannot assign requested address".</summary>
@@ -191,7 +193,7 @@ internal static class ApiConnection
         address.SocketPath is not null && cause.SocketErrorCode == SocketError.AddressNotAvailable ? "no such socket"
             : cause.Message;
 
-    private static CliException NotRunning(ApiAddress address, string reason) => new(
+    private static CliException NotRunning(ApiAddress address, string reason) => CliException.Transient(
         ExitCode.Unreachable,
         "cannot reach the swarmnet daemon: is it running?",
         $"at {address}: {reason}",

@@ -22,6 +22,7 @@ internal static class ApiErrors
         {
             Status = (int)status,
             Code = code,
+            IsTransient = (int)status is 429 or (>= 500 and not 501),
             ConflictsWith = error?.Code is null ? LegacyErrors.PossibleNames(message) : error.ConflictsWith ?? [],
         };
     }

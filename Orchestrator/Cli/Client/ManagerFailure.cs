@@ -58,7 +58,7 @@ internal sealed record ManagerFailure(string Host, string Reason)
                         ? "point SWARMNET_CA_CERT to it."
                         : $"run: swarmnet context update {target.Context} --ca-cert FILE")
                 : "Check the addresses, and that the managers run with --host tcp://0.0.0.0:2376.";
-        return new CliException(
+        return CliException.Transient(
             ExitCode.Unreachable, $"no manager of {cluster} is available", string.Join('\n', failures), fix);
     }
 

@@ -9,47 +9,41 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
 
-    private Observation? _lastSeen;
     private ServiceProgress? _lastProgress;
+
+    public Observation? LastSeen { get; private set; }
 
     /// <param name="service">id or name</param>
     /// <param name="timeout">null = as long as it takes</param>
     /// <exception cref="CliException">paused, rolled back, failed for good, or not converged in time</exception>
     public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
     {
-        using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, run.Context.Clock, ct);
+        var reader = new ServiceObserver(run, printer);
+        var tracker = new ConvergenceTracker(isRollback);
+        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
         try
         {
-            return await FollowAsync(service, isRollback, deadline.Token);
+            return await poller.WithinAsync(timeout, PollAsync, ct)
+                ? ExitCode.Ok
+                : throw TimedOut(service, timeout ?? TimeSpan.Zero);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
-            var name = _lastSeen?.Name ?? service;
+            var name = LastSeen?.Name ?? service;
             run.Error.WriteLine("Stopped watching. The operation continues in the background.");
             run.Error.WriteLine($"Check progress: swarmnet service ps {name}");
             return ExitCode.Interrupted;
         }
-        catch (OperationCanceledException)
-        {
-            throw TimedOut(service, timeout ?? TimeSpan.Zero);
-        }
-    }
 
-    private async Task<int> FollowAsync(string service, bool isRollback, CancellationToken ct)
-    {
-        var reader = new ServiceObserver(run, printer);
-        var tracker = new ConvergenceTracker(isRollback);
-        while (true)
+        async Task<bool> PollAsync(CancellationToken token)
         {
-            _lastSeen = await reader.ReadAsync(service, ct);
-            _lastProgress = ProgressEvaluator.Evaluate(_lastSeen);
-            var verdict = tracker.Step(_lastSeen, _lastProgress, run.Now);
-            printer?.Show(_lastSeen, _lastProgress, verdict);
-            if (verdict.Kind == VerdictKind.Converged)
-                return ExitCode.Ok;
+            LastSeen = await reader.ReadAsync(service, token);
+            _lastProgress = ProgressEvaluator.Evaluate(LastSeen);
+            var verdict = tracker.Step(LastSeen, _lastProgress, run.Now);
+            printer?.Show(LastSeen, _lastProgress, verdict);
             if (verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended)
-                throw Failed(_lastSeen, verdict, _lastProgress);
-            await Task.Delay(Period, run.Context.Clock, ct);
+                throw Failed(LastSeen, verdict, _lastProgress);
+            return verdict.Kind == VerdictKind.Converged;
         }
     }
 
@@ -69,7 +63,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
 
     private CliException TimedOut(string service, TimeSpan timeout)
     {
-        var name = _lastSeen?.Name ?? service;
+        var name = LastSeen?.Name ?? service;
         var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
         var count = _lastProgress is { } progress ? $": {progress.Done} of {progress.Total} tasks converged" : "";
         return new CliException(

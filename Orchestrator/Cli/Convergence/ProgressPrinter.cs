@@ -37,6 +37,13 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
         output.Flush();
     }
 
+    /// <summary>Prints a line that the next redraw does not overwrite.</summary>
+    public void Note(string line)
+    {
+        Show(Array.Empty<string>());
+        output.WriteLine(line);
+    }
+
     /// <summary>A line that the flags make longer is cut again, because a wrapped line cannot be redrawn.</summary>
     private string WithHints(string line)
     {

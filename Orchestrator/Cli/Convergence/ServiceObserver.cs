@@ -42,8 +42,9 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         var former = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
         var current = await run.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
         ShowWarnings(current);
-        if (_polls++ % PollsBetweenNodeLists == 0)
+        if (_polls % PollsBetweenNodeLists == 0)
             _nodes = await run.Api.ListNodesAsync(null, ct);
+        _polls++;
         return new ReadTasks(current, [.. former.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
 

@@ -24,10 +24,13 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         var trackers = services.ToImmutableSortedDictionary(
             name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
-        using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, run.Context.Clock, ct);
+        var reader = new ServiceObserver(run, printer);
+        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line));
         try
         {
-            return await FollowAsync(trackers, printer, deadline.Token);
+            return await poller.WithinAsync(timeout, PollAsync, ct)
+                ? ExitCode.Ok
+                : throw TimedOut(timeout ?? TimeSpan.Zero);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -35,19 +38,10 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             run.Error.WriteLine($"Check progress: swarmnet stack ps {stack}");
             return ExitCode.Interrupted;
         }
-        catch (OperationCanceledException)
-        {
-            throw TimedOut(timeout ?? TimeSpan.Zero);
-        }
-    }
 
-    private async Task<int> FollowAsync(
-        ImmutableSortedDictionary<string, ConvergenceTracker> trackers, ProgressPrinter? printer, CancellationToken ct)
-    {
-        var reader = new ServiceObserver(run, printer);
-        while (true)
+        async Task<bool> PollAsync(CancellationToken token)
         {
-            var seen = (await reader.ReadAllAsync(label, ct))
+            var seen = (await reader.ReadAllAsync(label, token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             if (trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name)) is { } gone)
                 throw new CliException(ExitCode.NotFound, $"service {gone} was removed during the deployment");
@@ -55,9 +49,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             printer?.Show(_last);
             if (_last.Any(service => service.IsOver))
                 throw Failed();
-            if (_last.All(service => service.IsConverged))
-                return ExitCode.Ok;
-            await Task.Delay(Period, run.Context.Clock, ct);
+            return _last.All(service => service.IsConverged);
         }
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Model.Options;
 
 namespace Orchestrator.Cli.Commands.Domains;
@@ -50,20 +51,21 @@ internal static class ServiceUrls
     private static async Task<IReadOnlyList<RouteDto>> StatusAsync(
         Invocation run, string[] urls, string? service, CancellationToken ct)
     {
-        try
+        IReadOnlyList<RouteDto> routes = [];
+        var polls = 0;
+        await new Poller(run.Context.Clock, PollInterval).UntilAsync(async () =>
         {
-            for (var polls = 1; ; polls++)
+            try
             {
-                var routes = await run.Api.ListRoutesAsync(service, ct);
-                if (polls == MaxPolls
-                    || !routes.Any(route => route.Status == RouteDto.PortUnknown && urls.Contains(route.Url)))
-                    return routes;
-                await Task.Delay(PollInterval, run.Context.Clock, ct);
+                routes = await run.Api.ListRoutesAsync(service, ct);
             }
-        }
-        catch (CliException)
-        {
-            return [];
-        }
+            catch (CliException)
+            {
+                routes = [];
+            }
+            return ++polls == MaxPolls
+                || !routes.Any(route => route.Status == RouteDto.PortUnknown && urls.Contains(route.Url));
+        }, ct);
+        return routes;
     }
 }

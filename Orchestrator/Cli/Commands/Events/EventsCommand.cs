@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Rendering;
 using Orchestrator.Cli.Syntax;
 
@@ -10,9 +11,6 @@ internal static class EventsCommand
     private const string Json = "json";
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
-
-    /// <summary>For a manager that answers again.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     public static CliCommand Build() => new(
         "events", "Stream cluster events, or show past events from the last 24 hours.", RunAsync)
@@ -42,28 +40,26 @@ internal static class EventsCommand
             Until = run.Text("--until") is { } until ? Moment(run, "--until", until) : null,
         };
         var began = run.Now;
-        DateTimeOffset? lost = null;
-        for (var isOpen = false; ;)
+        var first = await follower.OpenAsync(ct);
+        follower.Since ??= Moment(run, "--since", $"{began.ToUnixTimeSeconds()}");
+        await new Poller(run.Context.Clock, Pause).UntilAsync(async () =>
         {
             try
             {
-                await using var events = await follower.OpenAsync(ct);
-                (isOpen, lost) = (true, null);
+                await using var events = first ?? await follower.OpenAsync(ct);
+                first = null;
                 await follower.PrintAsync(events, ct);
                 if (follower.Until is not null)
-                    return ExitCode.Ok;
+                    return true;
             }
-            catch (Exception e) when (isOpen && !ct.IsCancellationRequested
-                && (e is IOException || (e is CliException { Status: not (401 or 403) } && run.Now - lost < Patience)))
+            catch (IOException) when (!ct.IsCancellationRequested)
             {
-                // A manager that ends or restarts, or has no leader for a moment.
+                // The manager has stopped or is restarting.
             }
-            if (lost is null)
-                await run.Error.WriteLineAsync($"Lost the connection to {run.Address}; reconnecting.");
-            lost ??= run.Now;
-            follower.Since ??= Moment(run, "--since", $"{began.ToUnixTimeSeconds()}");
-            await Task.Delay(Pause, run.Context.Clock, ct);
-        }
+            await run.Error.WriteLineAsync($"Lost the connection to {run.Address}; reconnecting.");
+            return false;
+        }, ct);
+        return ExitCode.Ok;
     }
 
     private static string Moment(Invocation run, string flag, string text) =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Imports.Planning;
 using Orchestrator.Cli.Commands.Services;
 using Orchestrator.Cli.Contexts;
@@ -106,14 +107,10 @@ internal sealed class ImportRun : IDisposable
         string goal, Func<CancellationToken, Task<IEnumerable<string>>> obstacles, CancellationToken ct)
     {
         Log($"Waiting for {goal}");
-        var end = Run.Now + Timeout;
-        while ((await obstacles(ct)).Take(MaxReasons).ToList() is [_, ..] reasons)
-        {
-            if (Run.Now >= end)
-                throw new CliException(
-                    ExitCode.NotConverged, $"timed out waiting for {goal}", string.Join('\n', reasons));
-            await Task.Delay(Period, Run.Context.Clock, ct);
-        }
+        List<string> reasons = [];
+        var poller = new Poller(Run.Context.Clock, Period, Run.Error.WriteLine) { Limit = Timeout };
+        if (!await poller.UntilAsync(async () => (reasons = [.. (await obstacles(ct)).Take(MaxReasons)]) is [], ct))
+            throw new CliException(ExitCode.NotConverged, $"timed out waiting for {goal}", string.Join('\n', reasons));
     }
 
     /// <summary>Runs steps that leave stacks stopped if they fail, and then says how to go on.</summary>

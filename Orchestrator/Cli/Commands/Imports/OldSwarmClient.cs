@@ -164,7 +164,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             }
             catch (CliException e) when (e.Code != ErrorCodes.VersionConflict || attempt == MaxUpdateAttempts)
             {
-                throw OfOldSwarm(e);
+                throw OfOldSwarm(e, isTransient: false); // the update may have been applied
             }
             catch (CliException)
             {
@@ -193,13 +193,16 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         }
         catch (CliException e)
         {
-            throw OfOldSwarm(e);
+            throw OfOldSwarm(e, e.IsTransient);
         }
     }
 
     /// <summary>The transport's own messages and hints are about a swarmnet daemon.</summary>
-    private CliException OfOldSwarm(CliException error) => error is { Status: null, Where: not null }
+    private CliException OfOldSwarm(CliException error, bool isTransient) => error is { Status: null, Where: not null }
         ? new(error.ExitCode, "the request to the old swarm's Docker engine failed", error.Where,
-            $"Check --from and its certificates, as with: docker -H {address} info")
-        : new(error.ExitCode, $"old swarm: {error.Message}", $"at {address}", error.Status is null ? error.Fix : null);
+            $"Check --from and its certificates, as with: docker -H {address} info") { IsTransient = isTransient }
+        : new(error.ExitCode, $"old swarm: {error.Message}", $"at {address}", error.Status is null ? error.Fix : null)
+        {
+            IsTransient = isTransient,
+        };
 }

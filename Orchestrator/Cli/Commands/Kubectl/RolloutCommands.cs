@@ -76,14 +76,15 @@ internal static class RolloutCommands
     private static async Task<int> StatusAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
     {
         var timeout = ConvergenceOptions.Timeout(run);
-        var exitCode = await new ConvergenceWatcher(run, ProgressPrinter.For(run.Context))
-            .WatchAsync(workload.Service.Id, isRollback: false, timeout == TimeSpan.Zero ? null : timeout, ct);
+        var watcher = new ConvergenceWatcher(run, ProgressPrinter.For(run.Context));
+        var exitCode = await watcher.WatchAsync(
+            workload.Service.Id, isRollback: false, timeout == TimeSpan.Zero ? null : timeout, ct);
         if (exitCode != ExitCode.Ok)
             return exitCode;
         var name = $"{workload.Name.Kind.Singular} \"{workload.Name.Name}\"";
         // The watcher also returns when an update pauses after its canaries.
-        if ((await run.Api.GetServiceAsync(workload.Service.Id, ct)).UpdateStatus is { State: "paused" } paused)
-            throw new CliException(ExitCode.NotConverged, $"the rollout of {name} is paused: {paused.Message}");
+        if (watcher.LastSeen is { UpdateState: "paused" } paused)
+            throw new CliException(ExitCode.NotConverged, $"the rollout of {name} is paused: {paused.UpdateMessage}");
         run.Out.WriteLine($"{name} successfully rolled out");
         await run.Out.FlushAsync(ct);
         return ExitCode.Ok;

@@ -99,16 +99,12 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
     /// <param name="goal">completes "did not …"</param>
     public async Task WaitAsync(string goal, TimeSpan limit, Func<Task<string?>> problem, CancellationToken ct)
     {
-        var began = context.Clock.GetTimestamp();
-        while (await ProblemAsync() is { } last)
-        {
-            if (context.Clock.GetElapsedTime(began) > limit)
-                throw new CliException(
-                    ExitCode.NotConverged,
-                    $"the node did not {goal} within {DurationSyntax.Format(limit.Ticks * 100)}", last,
-                    "See \"journalctl -u swarmnet\" and \"swarmnet doctor\" on the host.");
-            await Task.Delay(PollInterval, context.Clock, ct);
-        }
+        string? last = null;
+        var poller = new Poller(context.Clock, PollInterval) { Limit = limit };
+        if (!await poller.UntilAsync(async () => (last = await ProblemAsync()) is null, ct))
+            throw new CliException(
+                ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(limit.Ticks * 100)}",
+                last, "See \"journalctl -u swarmnet\" and \"swarmnet doctor\" on the host.");
 
         async Task<string?> ProblemAsync()
         {

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Placements;
 using Orchestrator.Cli.Commands.Tasks;
 using Orchestrator.Model.Words;
@@ -20,10 +21,12 @@ internal static class DrainWatcher
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
     {
         var told = "";
-        var views = await NamespaceView.AllAsync(run, ct);
-        var (count, progressAt) = (int.MaxValue, run.Now);
-        while (true)
+        IReadOnlyList<NamespaceView>? views = null;
+        var (count, progressAt) = (int.MaxValue, TimeSpan.Zero);
+        var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
+        await poller.UntilAsync(async () =>
         {
+            views ??= await NamespaceView.AllAsync(run, ct);
             var current = await NameSearch.NodeAsync(run, node, ct);
             if (current.Spec.Availability != NodeDrain.Availability)
                 throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
@@ -33,21 +36,20 @@ internal static class DrainWatcher
             var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
             if (news != told)
                 run.Error.WriteLine(told = news);
-            if (left.Count == 0)
-                return ExitCode.Ok;
             var blocked = Blocked(left);
             if (blocked is null || left.Count < count)
-                progressAt = run.Now;
+                progressAt = poller.ObservedTime;
             count = left.Count;
             var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
-            if (!hasOwnDeadline && run.Now - progressAt > BlockedLimit)
+            if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedLimit)
                 throw new CliException(
                     ExitCode.Failed, $"the drain is not complete: {blocked}", null,
                     "The drain continues when the budget allows it.\n"
                     + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
                     + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
-            await Task.Delay(Period, run.Context.Clock, ct);
-        }
+            return left.Count == 0;
+        }, ct);
+        return ExitCode.Ok;
     }
 
     /// <summary>A denial in any namespace is an error, because tasks may remain there.</summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.Plugins;
@@ -11,9 +12,10 @@ internal static class PluginUpdateCommands
     private const int MaxFileBytes = 128 * 1024;
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Each poll asks every node.</summary>
-    private static readonly Backoff Polls = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(2);
 
     public static CliCommand BuildEnable() => new(
         "plugin enable", "Start a plugin on the nodes that need it. A plugin that is enabled already is restarted.",
@@ -61,34 +63,34 @@ internal static class PluginUpdateCommands
         await run.Api.RequirePluginsAsync(ct);
         foreach (var warning in (await run.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
             run.Error.WriteLine($"Warning: {warning}");
-        if (waits && !run.IsOn("--detach") && await AwaitStartAsync(run, name, ct) > 0)
-            run.Error.WriteLine(
-                $"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
+        if (waits && !run.IsOn("--detach"))
+            await AwaitStartAsync(run, name, ct);
         run.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 
-    /// <returns>the number of nodes that need the plugin but cannot start it, or do not respond</returns>
-    private static async Task<int> AwaitStartAsync(Invocation run, string name, CancellationToken ct)
+    private static async Task AwaitStartAsync(Invocation run, string name, CancellationToken ct)
     {
-        var (began, polls) = (run.Context.Clock.GetTimestamp(), 0);
-        while (await FindAsync(run, name, ct) is { Enabled: true } plugin)
+        var poller = new Poller(run.Context.Clock, FirstInterval, run.Error.WriteLine) { MaxInterval = MaxInterval };
+        await poller.UntilAsync(async () =>
         {
+            if (await FindAsync(run, name, ct) is not { Enabled: true } plugin)
+                return true;
             var failed = plugin.Nodes.FirstOrDefault(node => node.Needed
                 && (node.State == "failed" || node is { State: "starting", Error.Length: > 0 }));
             var starting = plugin.Nodes.FirstOrDefault(node => node is { Needed: true, State: "starting" });
-            if (failed is null && starting is null)
-                return plugin.Nodes.Count(node => node is { Needed: true, State: not "running" });
-            if (failed is not null || run.Context.Clock.GetElapsedTime(began) > StartLimit)
+            if (failed is not null || (starting is not null && poller.ObservedTime > StartLimit))
                 throw new CliException(
                     ExitCode.Failed,
                     $"plugin {name} is not running on {(failed ?? starting!).Hostname}: "
                     + (failed?.Error ?? "it is still starting"),
                     null,
                     $"It stays enabled and is restarted. To stop it: swarmnet plugin disable {name}");
-            await Task.Delay(Polls.Delay(++polls, chance: 0), run.Context.Clock, ct);
-        }
-        return 0;
+            if (starting is null && plugin.Nodes.Any(node => node is { Needed: true, State: not "running" }))
+                run.Error.WriteLine(
+                    $"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
+            return starting is null;
+        }, ct);
     }
 
     private static async Task<ClusterPluginDto?> FindAsync(Invocation run, string name, CancellationToken ct)

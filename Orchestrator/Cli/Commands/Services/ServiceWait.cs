@@ -33,27 +33,20 @@ internal static class ServiceWait
             throw new CliException(ExitCode.Failed,
                 $"service {service.Spec.Name} is not a job: it runs until it is removed", null,
                 $"See whether all of its tasks run: swarmnet service ps {service.Spec.Name}");
-        using var deadline = new Deadline(timeout ?? Timeout.InfiniteTimeSpan, run.Context.Clock, ct);
-        try
+        var code = 0;
+        var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
+        var hasEnded = await poller.WithinAsync(timeout, async token =>
         {
-            return await EndOfAsync(run, service, deadline.Token);
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
+            if (EndedRun(service) is null)
+                service = await NameSearch.ServiceAsync(run, service.Id, token);
+            if (EndedRun(service) is { Outcome: not "complete" } failed)
+                code = await CodeAsync(run, service, failed.Number, token);
+            return EndedRun(service) is not null;
+        }, ct);
+        if (!hasEnded)
             throw new CliException(ExitCode.NotConverged, $"job {service.Spec.Name} did not finish in time", null,
                 $"The job continues in the background. See: swarmnet service ps {service.Spec.Name}");
-        }
-    }
-
-    private static async Task<int> EndOfAsync(Invocation run, ServiceDto service, CancellationToken ct)
-    {
-        while (EndedRun(service) is null)
-        {
-            await Task.Delay(Period, run.Context.Clock, ct);
-            service = await NameSearch.ServiceAsync(run, service.Id, ct);
-        }
         var last = EndedRun(service)!;
-        var code = last.Outcome == "complete" ? 0 : await CodeAsync(run, service, last.Number, ct);
         run.Out.WriteLine(code.ToString(CultureInfo.InvariantCulture));
         if (last.Outcome == "complete")
             return ExitCode.Ok;

@@ -96,11 +96,11 @@ internal static class StackRemove
     private static async Task StopAsync(Invocation run, string stack, CancellationToken ct)
     {
         var printer = ProgressPrinter.For(run.Context);
-        while (true)
+        await new Poller(run.Context.Clock, Period, printer.Note).UntilAsync(async () =>
         {
             var tasks = await run.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
             if (tasks.Count == 0)
-                return;
+                return true;
             var lost = (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
                 .Select(node => node.Id).ToHashSet(StringComparer.Ordinal);
             var stopping = tasks.Count(task => !lost.Contains(task.NodeId ?? ""));
@@ -108,11 +108,11 @@ internal static class StackRemove
             {
                 run.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still be running on "
                     + "unreachable nodes. The nodes stop their tasks when they reconnect.");
-                return;
+                return true;
             }
             printer.Show([$"still stopping: {DecisionText.Count(stopping, "task")}"]);
-            await Task.Delay(Period, run.Context.Clock, ct);
-        }
+            return false;
+        }, ct);
     }
 
     private sealed record StackThing(

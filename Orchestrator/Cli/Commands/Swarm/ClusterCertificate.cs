@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Commands.Nodes;
 using Orchestrator.Primitives;
 
@@ -42,7 +43,7 @@ internal static class ClusterCertificate
                 ReportSkipped(run, down);
                 return ExitCode.Ok;
             }
-            swarm = await WaitAsync(run, ct);
+            swarm = await WaitAsync(run, swarm, ct);
             Report(run, "The CA was rotated, and the join tokens have changed. Take a new backup.");
             ReportSkipped(run, [.. down.Union(await DownNodesAsync(run, ct))]);
         }
@@ -62,29 +63,20 @@ internal static class ClusterCertificate
         return run.Api.UpdateSwarmAsync(swarm, ct);
     }
 
-    private static async Task<SwarmDto> WaitAsync(Invocation run, CancellationToken ct)
+    private static async Task<SwarmDto> WaitAsync(Invocation run, SwarmDto swarm, CancellationToken ct)
     {
-        var clock = run.Context.Clock;
-        var (start, shown) = (clock.GetTimestamp(), "");
-        while (clock.GetElapsedTime(start) < WaitLimit)
+        var shown = "";
+        var poller = new Poller(run.Context.Clock, PollPeriod, line => Report(run, shown = line)) { Limit = WaitLimit };
+        var isComplete = await poller.UntilAsync(async () =>
         {
-            string progress;
-            try
-            {
-                var swarm = await run.Api.GetSwarmAsync(ct);
-                if (swarm is { RootRotationInProgress: false, RootRotationPendingNodes: null or [] })
-                    return swarm;
-                progress = ProgressOf(swarm);
-            }
-            catch (CliException e) when (e.ExitCode == ExitCode.Unreachable && e.Status is null or 503)
-            {
-                progress = $"Cannot read the rotation's progress, retrying: {e.Message}";
-            }
-            if (progress != shown)
-                Report(run, shown = progress);
-            await Task.Delay(PollPeriod, clock, ct);
-        }
-        throw new CliException(
+            swarm = await run.Api.GetSwarmAsync(ct);
+            if (swarm is { RootRotationInProgress: false, RootRotationPendingNodes: null or [] })
+                return true;
+            if (ProgressOf(swarm) != shown)
+                Report(run, shown = ProgressOf(swarm));
+            return false;
+        }, ct);
+        return isComplete ? swarm : throw new CliException(
             ExitCode.NotConverged, $"the CA rotation is not complete after {WaitLimit.TotalMinutes:0} minutes", shown,
             "It continues in the background. \"swarmnet doctor\" names the nodes that it is waiting for.");
     }

@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Primitives;
 
 namespace Orchestrator.Cli.Commands.VolumeBackups;
@@ -9,9 +10,6 @@ internal static class RunProgress
     private const int BarWidth = 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
-
-    /// <summary>Covers an election, and a restart of the daemon.</summary>
-    private static readonly TimeSpan OutageLimit = TimeSpan.FromMinutes(1);
 
     public static async Task<int> FollowAsync(
         Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
@@ -25,42 +23,27 @@ internal static class RunProgress
         }
         var (open, code, shown) = (started.Runs.Select(one => one.Id).ToHashSet(), ExitCode.Ok, "");
         var redraws = run.Context is { ErrorIsTerminal: true, IsDumb: false };
-        while (true)
+        var erase = redraws ? "\r\e[K" : "";
+        var poller = new Poller(run.Context.Clock, PollInterval, line => run.Error.WriteLine(erase + line));
+        await poller.UntilAsync(async () =>
         {
-            var runs = (await ListAsync(run, volume, ct)).Where(one => open.Contains(one.Id)).ToList();
-            if (redraws)
-                run.Error.Write("\r\e[K");
+            var runs = (await run.Api.ListBackupRunsAsync(volume, ct)).Where(one => open.Contains(one.Id)).ToList();
+            run.Error.Write(erase);
             if (runs.Count < open.Count)
                 throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
             foreach (var ended in runs.Where(one => one.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed))
                 if (open.Remove(ended.Id) && !Report(run, ended))
                     code = ExitCode.Failed;
             if (runs.Where(one => open.Contains(one.Id)).MinBy(one => one.Waiting is not null) is not { } current)
-                return code;
+                return true;
             var line = $"{NameOf(current)}: {StepOf(current)}";
             if (redraws)
                 run.Error.Write(Fitted(line + BarOf(current), run.Context.TerminalSize().Width));
             else if (line != shown)
                 run.Error.WriteLine(shown = line);
-            await Task.Delay(PollInterval, run.Context.Clock, ct);
-        }
-    }
-
-    private static async Task<IReadOnlyList<BackupRunDto>> ListAsync(
-        Invocation run, string volume, CancellationToken ct)
-    {
-        var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
-        while (true)
-        {
-            try
-            {
-                return await run.Api.ListBackupRunsAsync(volume, ct);
-            }
-            catch (CliException e) when (e.Status is null or >= 500 && clock.GetElapsedTime(start) < OutageLimit)
-            {
-                await Task.Delay(PollInterval * 4, clock, ct);
-            }
-        }
+            return false;
+        }, ct);
+        return code;
     }
 
     /// <returns>whether it succeeded</returns>

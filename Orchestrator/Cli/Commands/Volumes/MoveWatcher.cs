@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 using Orchestrator.Cli.Convergence;
 using Orchestrator.Primitives;
 
@@ -11,9 +12,6 @@ internal sealed class MoveWatcher(Invocation run)
     private const int BarWidth = 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
-
-    /// <summary>A move outlives an election or the restart of a manager.</summary>
-    private static readonly TimeSpan OutageLimit = TimeSpan.FromMinutes(2);
 
     private readonly ProgressPrinter _printer = ProgressPrinter.For(run.Context);
 
@@ -41,19 +39,33 @@ internal sealed class MoveWatcher(Invocation run)
     public async Task<bool> FollowDrainAsync(string node, CancellationToken ct)
     {
         var reported = new HashSet<string>(StringComparer.Ordinal);
-        while (true)
+        var haveMoved = false;
+        await new Poller(run.Context.Clock, PollInterval, _printer.Note).UntilAsync(async () =>
         {
-            var drain = await PollAsync(() => run.Api.GetNodeVolumeMovesAsync(node, ct), ct);
+            var drain = await run.Api.GetNodeVolumeMovesAsync(node, ct);
             foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && reported.Add(move.Id)))
-            {
-                Show([]);
-                run.Error.WriteLine(Describe(move));
-            }
+                _printer.Note(Describe(move));
             var active = drain.Moves.Where(move => move.EndedAt is null).ToList();
             Show(active, drain.Remaining.Except(active.SelectMany(move => move.Volumes)).Count());
-            if (active.Count == 0 && drain.Remaining.Count == 0)
-                return HaveAllMoved(drain.Moves);
-        }
+            haveMoved = HaveAllMoved(drain.Moves);
+            return active.Count == 0 && drain.Remaining.Count == 0;
+        }, ct);
+        return haveMoved;
+    }
+
+    /// <returns>the move as it ended</returns>
+    public async Task<VolumeMoveDto> FollowAsync(VolumeMoveDto move, CancellationToken ct)
+    {
+        if (move.EndedAt is not null)
+            return move;
+        Show([move]);
+        await new Poller(run.Context.Clock, PollInterval, _printer.Note).UntilAsync(async () =>
+        {
+            move = await run.Api.GetVolumeMoveAsync(move.Id, ct);
+            Show(move.EndedAt is null ? [move] : []);
+            return move.EndedAt is not null;
+        }, ct);
+        return move;
     }
 
     /// <summary>A move that failed may have been followed by one to another node.</summary>
@@ -61,29 +73,13 @@ internal sealed class MoveWatcher(Invocation run)
         .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(one => one.Volume)
         .All(tries => tries.Any(one => one.Phase == VolumeMoveDto.Completed));
 
-    public void Show(IEnumerable<VolumeMoveDto> moves, int queued = 0)
+    private void Show(IEnumerable<VolumeMoveDto> moves, int queued = 0)
     {
         var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumb: false };
         var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
         var lines = moves.Select(move => (isTerminal ? BarOf(move) : "") + Describe(move))
             .Concat(queued > 0 ? [$"volumes waiting to move: {queued}"] : []);
         _printer.Show([.. lines.Select(line => line[..Math.Min(line.Length, width)])]);
-    }
-
-    public async Task<T> PollAsync<T>(Func<Task<T>> read, CancellationToken ct)
-    {
-        var clock = run.Context.Clock;
-        for (var start = clock.GetTimestamp(); ;)
-            try
-            {
-                await Task.Delay(PollInterval, clock, ct);
-                return await read();
-            }
-            catch (CliException e)
-                when (e.ExitCode == ExitCode.Unreachable && clock.GetElapsedTime(start) < OutageLimit)
-            {
-                _printer.Show(["waiting for the managers"]);
-            }
     }
 
     private static long Copied(VolumeMoveDto move) =>

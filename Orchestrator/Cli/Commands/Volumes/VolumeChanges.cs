@@ -1,4 +1,5 @@
 using Orchestrator.Api.Contracts;
+using Orchestrator.Cli.Client;
 
 namespace Orchestrator.Cli.Commands.Volumes;
 
@@ -123,8 +124,8 @@ internal static class VolumeChanges
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
         await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, ct);
-        var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
-        while (true)
+        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
+        await poller.UntilAsync(async () =>
         {
             var left = (await VolumeCalls.CopiesAsync(run.Api, name, ct)).Where(copy => targets.Contains(copy.Id))
                 .ToList();
@@ -135,12 +136,12 @@ internal static class VolumeChanges
                 left.ForEach(copy => run.Error.WriteLine(
                     $"Warning: node {copy.Node} is down. It will delete volume {name} when it returns."));
                 run.Out.WriteLine(name);
-                return;
+                return true;
             }
-            if (clock.GetElapsedTime(start) > RemovalTimeout)
+            if (poller.ObservedTime > RemovalTimeout)
                 throw new CliException(ExitCode.Failed, $"node {pending.Node} has not deleted volume {name} yet", null,
                     "The removal continues in the background: see swarmnet volume ls.");
-            await Task.Delay(PollInterval, clock, ct);
-        }
+            return false;
+        }, ct);
     }
 }

@@ -55,16 +55,9 @@ internal static class VolumeMoveCommand
     private static async Task<VolumeMoveDto> FollowAsync(
         Invocation run, string name, VolumeMoveDto move, CancellationToken ct)
     {
-        var watcher = new MoveWatcher(run);
         try
         {
-            while (move.EndedAt is null)
-            {
-                watcher.Show([move]);
-                move = await watcher.PollAsync(() => run.Api.GetVolumeMoveAsync(move.Id, ct), ct);
-            }
-            watcher.Show([]);
-            return move;
+            return await new MoveWatcher(run).FollowAsync(move, ct);
         }
         catch (Exception e) when (e is OperationCanceledException or CliException)
         {
