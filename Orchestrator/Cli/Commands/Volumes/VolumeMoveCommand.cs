@@ -32,6 +32,8 @@ internal static class VolumeMoveCommand
         var move = cancels
             ? await run.Api.CancelVolumeMoveAsync(name, run.Text("--from"), ct)
             : await run.Api.MoveVolumeAsync(name, run.Arguments[1], run.Text("--from"), ct);
+        if (move.Warning is not null)
+            run.Error.WriteLine($"Warning: {move.Warning}.");
         if (!cancels && move.Volumes.Count > 1)
             run.Error.WriteLine($"These volumes move too, because they share tasks with {name}: "
                 + string.Join(", ", move.Volumes.Skip(1)));
