@@ -86,8 +86,9 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             Name = volume.EngineName, Driver = "local",
             Labels = new Dictionary<string, string> { [LabelNames.VolumeId] = volume.Id },
         };
-        // The engine responds with the existing volume, unchanged, if it has one of that name.
+        // The engine responds with an existing volume of that name, but after its restart without the labels.
         var created = await client.AskAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
+        created = await InspectAsync(volume.EngineName, ct) ?? created;
         return volume.Id.Length > 0 && Read(created).Id == volume.Id
             ? DirectoryOf(created)
             : throw new RuntimeException(
