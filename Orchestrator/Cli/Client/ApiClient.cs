@@ -129,6 +129,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public async Task<T> UploadAsync<T>(string path, HttpContent body, JsonTypeInfo<T> type, CancellationToken ct)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = body };
+        // A refusal during the upload would only show as a broken connection.
+        request.Headers.ExpectContinue = true;
         return Read(await SendAsync(request, ct), type);
     }
 
