@@ -10,7 +10,7 @@ internal sealed class BackupStep(
 {
     private readonly StepPlan _plan = new(state, run);
 
-    public IReadOnlyList<VolumeListing> Listings => _plan.Listings;
+    public IReadOnlyList<VolumeSnapshots> Listings => _plan.Listings;
 
     /// <exception cref="BackupRunException">a retry will not help</exception>
     /// <exception cref="NodeStreamException">the node is unavailable</exception>

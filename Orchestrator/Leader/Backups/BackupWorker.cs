@@ -25,7 +25,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private static readonly TimeSpan ShortLockLimit = TimeSpan.FromSeconds(30);
 
     private volatile ResticReport? _progress;
-    private IReadOnlyList<VolumeListing> _listings = [];
+    private IReadOnlyList<VolumeSnapshots> _listings = [];
 
     /// <summary>Makes one attempt. The loop starts another worker if the run is still in this phase.</summary>
     /// <exception cref="ProposalException">a write may have been lost</exception>

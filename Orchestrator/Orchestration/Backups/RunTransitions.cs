@@ -98,7 +98,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     /// <summary>After the step of the current phase has ended.</summary>
     /// <param name="listings">of <see cref="StepPlan"/></param>
-    public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeListing> listings)
+    public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Error.Length > 0)

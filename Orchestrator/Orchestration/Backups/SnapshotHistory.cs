@@ -4,7 +4,7 @@ using Orchestrator.Store;
 namespace Orchestrator.Orchestration.Backups;
 
 /// <summary>The result of listing one volume's snapshots.</summary>
-internal sealed record VolumeListing(string Volume, BackupRepository Repository, ResticResult Result);
+internal sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
 /// <summary>
 /// Judges the snapshots of volumes that were saved together. A set is the snapshots of one stop, and a partner is
@@ -12,13 +12,13 @@ internal sealed record VolumeListing(string Volume, BackupRepository Repository,
 /// </summary>
 internal sealed class SnapshotHistory
 {
-    private readonly Dictionary<string, VolumeListing> _listings = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, VolumeLineage> _lineages = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Volume, string? Set), ResticSnapshot> _bySet = [];
     private readonly HashSet<string> _failed = [];
     private readonly ClusterId _cluster;
 
-    public SnapshotHistory(StateSnapshot state, string space, IEnumerable<VolumeListing> listings)
+    public SnapshotHistory(StateSnapshot state, string space, IEnumerable<VolumeSnapshots> listings)
     {
         var catalog = new BackupCatalog(state);
         _cluster = state.Cluster!.Id;
@@ -37,7 +37,7 @@ internal sealed class SnapshotHistory
         }
     }
 
-    public VolumeListing? ListingOf(string volume) => _listings.GetValueOrDefault(volume);
+    public VolumeSnapshots? ListingOf(string volume) => _listings.GetValueOrDefault(volume);
 
     public VolumeLineage LineageOf(string volume) => _lineages[volume];
 

@@ -28,13 +28,13 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     private readonly BackupCatalog _catalog = new(state);
     private readonly BackupRun[] _members = RunGroups.MembersOf(state, run);
-    private readonly List<VolumeListing> _listings = [];
+    private readonly List<VolumeSnapshots> _listings = [];
 
     /// <summary>Valid after <see cref="Calls"/> has ended.</summary>
     public ResticResult Result { get; private set; } = new();
 
     /// <inheritdoc cref="Result"/>
-    public IReadOnlyList<VolumeListing> Listings => _listings;
+    public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
     /// <summary>The copy that the step reads or fills.</summary>
     /// <exception cref="BackupRunException">the run no longer holds it</exception>
