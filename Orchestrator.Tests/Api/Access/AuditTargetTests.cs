@@ -1,11 +1,9 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Model;
 using Orchestrator.Registries;
 using Orchestrator.Security.Access;
-using Orchestrator.Security.Audit;
 using Orchestrator.Store;
 using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Cli.Commands;
@@ -21,24 +19,21 @@ public sealed class AuditTargetTests
         "^/(swarm/.*|session|grpc|build/cancel|.*/prune|swarmnet/v1/"
         + "(access/.*|acme|backup|cluster-backup.*|gateway/update|log-level|rebalance|restore|rotate-key))$");
 
-    private DirectoryInfo _directory = null!;
-    private AuditLog _log = null!;
+    private TemporaryAuditLog _audit = null!;
     private ApiHost _host = null!;
 
     [SetUp]
     public async Task StartAsync()
     {
-        _directory = Directory.CreateTempSubdirectory("swarmnet-audit-");
         _host = await TwoTeams.StartAsync();
-        _host.Context.Audit = _log = new AuditLog(_directory.FullName, TimeProvider.System, NullLogger.Instance);
+        _audit = new(_host);
     }
 
     [TearDown]
     public async Task StopAsync()
     {
         await _host.DisposeAsync();
-        _log.Dispose();
-        _directory.Delete(recursive: true);
+        _audit.Dispose();
     }
 
     [Test]
@@ -60,7 +55,7 @@ public sealed class AuditTargetTests
             await _host.SendAsync(
                 method, $"{path}?name=wanted&image=wanted&fromImage=wanted&t=wanted&repo=wanted&service=wanted&path=wanted",
                 pattern == "/auth" ? """{"serveraddress":"wanted:x"}""" : """{"Name":"wanted","Paths":{"wanted":"."}}""");
-            var entry = (await _log.SearchAsync(new() { Limit = 1 }, default)).Single();
+            var entry = (await _audit.Log.SearchAsync(new() { Limit = 1 }, default)).Single();
             if (entry.Request != $"{method} {path}" || !Regex.IsMatch(entry.Target, @"^wanted\b"))
                 unnamed.Add($"{method} {pattern}");
         }
@@ -106,7 +101,7 @@ public sealed class AuditTargetTests
     {
         Expect(200, await _host.GetAsync("/swarmnet/v1/nodes/node2/volume-moves"));
         Expect(200, await _host.PostAsync("/swarmnet/v1/rebalance", """{"DryRun":true}"""));
-        Assert.That(await _log.SearchAsync(new(), default), Is.Empty);
+        Assert.That(await _audit.Log.SearchAsync(new(), default), Is.Empty);
     }
 
     [Test]
@@ -135,7 +130,7 @@ public sealed class AuditTargetTests
     private async Task<string> RecordAsync(string method, string path, string body = "")
     {
         await _host.SendAsync(method, path, body);
-        var entry = (await _log.SearchAsync(new AuditStreamRequest { Limit = 1 }, default)).Single();
+        var entry = (await _audit.Log.SearchAsync(new AuditStreamRequest { Limit = 1 }, default)).Single();
         return $"{entry.Target}|{entry.Result}";
     }
 }

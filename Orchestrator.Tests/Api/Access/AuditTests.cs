@@ -8,27 +8,23 @@ namespace Orchestrator.Tests.Api.Access;
 
 public sealed class AuditTests
 {
-    private DirectoryInfo _directory = null!;
-    private AuditLog _log = null!;
+    private TemporaryAuditLog _audit = null!;
     private ApiHost _host = null!;
 
-    private string Folder => Path.Combine(_directory.FullName, "audit");
+    private string Folder => _audit.Folder;
 
     [SetUp]
     public async Task StartAsync()
     {
-        _directory = Directory.CreateTempSubdirectory("swarmnet-audit-");
-        _log = new AuditLog(Folder, TimeProvider.System, NullLogger.Instance) { FileBytes = 2000 };
         _host = await ApiHost.StartManagerAsync();
-        _host.Context.Audit = _log;
+        _audit = new(_host);
     }
 
     [TearDown]
     public async Task StopAsync()
     {
         await _host.DisposeAsync();
-        _log.Dispose();
-        _directory.Delete(recursive: true);
+        _audit.Dispose();
     }
 
     [Test]
@@ -95,13 +91,13 @@ public sealed class AuditTests
     [Test]
     public async Task Old_files_are_deleted_but_denials_never_push_out_changes()
     {
-        _log.Append(Entry(0, AuditEntry.Ok));
+        _audit.Log.Append(Entry(0, AuditEntry.Ok));
         for (var i = 1; i <= 300; i++)
         {
-            _log.Append(Entry(i, AuditEntry.Denied));
-            await _log.SearchAsync(new() { Limit = 1 }, default);
+            _audit.Log.Append(Entry(i, AuditEntry.Denied));
+            await _audit.Log.SearchAsync(new() { Limit = 1 }, default);
         }
-        var kept = (await _log.SearchAsync(new() { Limit = 1000 }, default)).Select(entry => entry.Status).ToArray();
+        var kept = (await _audit.Log.SearchAsync(new() { Limit = 1000 }, default)).Select(entry => entry.Status).ToArray();
         Assert.That(kept, Has.Length.InRange(50, 200));
         Assert.That(kept, Is.EqualTo(Enumerable.Range(302 - kept.Length, kept.Length - 1).Prepend(0)));
     }
@@ -109,8 +105,8 @@ public sealed class AuditTests
     [Test]
     public async Task A_line_that_a_crash_cut_off_costs_no_other_entry()
     {
-        _log.Append(Entry(1, AuditEntry.Ok));
-        await _log.SearchAsync(new(), default);
+        _audit.Log.Append(Entry(1, AuditEntry.Ok));
+        await _audit.Log.SearchAsync(new(), default);
         await File.AppendAllTextAsync(Directory.GetFiles(Folder).Single(), "{}\nnull\n{\"Time\":\"20");
         using var restarted = new AuditLog(Folder, TimeProvider.System, NullLogger.Instance);
         restarted.Append(Entry(2, AuditEntry.Ok));
@@ -123,7 +119,7 @@ public sealed class AuditTests
         await File.WriteAllTextAsync(Folder, "a file where the directory belongs");
         await _host.CreateServiceAsync("web");
         await _host.CreateServiceAsync("db");
-        Assert.That(await _log.SearchAsync(new(), default), Is.Empty);
+        Assert.That(await _audit.Log.SearchAsync(new(), default), Is.Empty);
         File.Delete(Folder);
         Assert.That(await SearchAsync(_host.GetAsync, "", "Result", "Target"), Is.EqualTo(["dropped|2 entries"]));
     }
