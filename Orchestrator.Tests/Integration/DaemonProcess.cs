@@ -129,10 +129,11 @@ internal sealed class DaemonProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>The files in the data directory, except the audit log, which outlives every membership.</summary>
+    /// <summary>The files in the data directory, except the audit log and the node ids, which outlive a membership.</summary>
     public string[] StateFiles() =>
     [
         .. Directory.EnumerateFiles(DataDirectory, "*", SearchOption.AllDirectories)
+            .Where(path => path != Path.Combine(DataDirectory, "node-ids"))
             .Where(path => !path.StartsWith(Path.Combine(DataDirectory, "audit/"), StringComparison.Ordinal)).Order(),
     ];
 

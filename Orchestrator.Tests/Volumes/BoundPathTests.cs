@@ -1,4 +1,5 @@
 using Orchestrator.Allocation.Volumes;
+using Orchestrator.Configuration;
 using Orchestrator.Dispatching;
 using Orchestrator.Model;
 using Orchestrator.Store;
@@ -199,6 +200,54 @@ internal sealed class BoundPathTests
         Cluster.Set(Availability.Active, "a", "b");
         await _shop.DeployAsync(Database + ", user: other");
         Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
+    }
+
+    [TestCase("b", "b", NodeState.Down, "dd")]
+    [TestCase("b", "b", null, "dd")]
+    [TestCase("b", "b", NodeState.Ready, "bb")]
+    [TestCase("b", "reinstalled", NodeState.Down, "")]
+    [TestCase("clone", "b", NodeState.Down, "")]
+    public async Task Only_the_same_host_gets_its_paths_back_under_a_new_node_id(
+        string hostname, string formerId, NodeState? oldState, string expected)
+    {
+        await _shop.DeployAsync(Database, Archiver);
+        var description = Cluster.State.Node(new("b"))!.Description with
+        {
+            Hostname = hostname, Volumes = new() { FormerNodeIds = [formerId] },
+        };
+        Cluster.Set(oldState ?? NodeState.Down, "b");
+        if (oldState is null)
+            await _shop.SucceedAsync("node rm b");
+        Cluster.Plane.AddNode("d", node => node with { Number = 4, Description = description });
+        Cluster.Run();
+        Assert.That(_shop.NodesOf("db", "wal"), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public void A_host_remembers_its_former_node_ids_across_memberships_and_restarts()
+    {
+        var directory = Directory.CreateTempSubdirectory("swarmnet-ids-").FullName;
+        List<string> reported = [];
+        foreach (var id in (string[])["a", "a", "b", "b", "c"])
+        {
+            reported.Add(string.Concat(NodeIdHistory.Record(directory, id)));
+            new DataPaths(directory).ForgetMembership();
+        }
+        Directory.Delete(directory, recursive: true);
+        Assert.That(reported, Is.EqualTo(["", "", "a", "a", "ba"]));
+    }
+
+    [TestCase(@"/srv/my\040shop/pg//deleted /data", true)]
+    [TestCase("/pg//deleted /data", true)]
+    [TestCase(@"/srv/my\040shop/pg /data", false)]
+    [TestCase("/srv/blog/pg//deleted /data", false)]
+    public async Task An_unchanged_deployment_warns_if_a_task_still_mounts_a_deleted_path(string mount, bool warns)
+    {
+        _shop.Folder = "/srv/my shop";
+        await _shop.DeployAsync(Database);
+        _shop.MountInfo = $"90 80 8:1 {mount} rw - ext4 /dev/sda1 rw\n";
+        Assert.That(await _shop.DeployAsync(Database),
+            warns ? Does.Contain("service update --force shop_db") : Does.Not.Contain("--force"));
     }
 
     private static async Task<CommandCluster> StartAtAsync(int level)

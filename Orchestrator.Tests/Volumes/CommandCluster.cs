@@ -13,6 +13,11 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
 {
     public VolumeCluster Cluster => cluster;
 
+    public ApiHost Host => host;
+
+    /// <summary>The mount table of the only process on the client's host.</summary>
+    public string MountInfo { get; set; } = "";
+
     /// <summary>The client's host name.</summary>
     public string Hostname { get; set; } = "b";
 
@@ -64,7 +69,13 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
                 Folder = Folder,
                 SshDestination = () => $"ann@{Hostname}",
                 IsOnSharedFileSystem = _ => IsFolderShared,
-                ReadFile = path => path == $"{Folder}/compose.yaml" ? Encoding.UTF8.GetBytes(compose) : throw new FileNotFoundException(path),
+                ListFolder = path => path == "/proc" ? ["7", "8", "meminfo"] : null,
+                ReadFile = path => Encoding.UTF8.GetBytes(path switch
+                {
+                    "/proc/8/mountinfo" => MountInfo,
+                    _ when path == $"{Folder}/compose.yaml" => compose,
+                    _ => throw new FileNotFoundException(path),
+                }),
             },
             ["-H", host.Address.Replace("http:", "tcp:", StringComparison.Ordinal), .. ShellWords.Split(line)]);
         if (RunsTasks)

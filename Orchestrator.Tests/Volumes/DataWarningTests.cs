@@ -1,4 +1,6 @@
+using Orchestrator.Api.Volumes;
 using Orchestrator.Model;
+using Orchestrator.Tests.Backups;
 
 namespace Orchestrator.Tests.Volumes;
 
@@ -46,5 +48,39 @@ internal sealed class DataWarningTests
         Assert.That(shop.Cluster.ReasonOf(shop.IdOf("db")).Split("swarmnet ")[1], Does.StartWith("volume restore data --namespace blue;"));
         Assert.That(explanation.Split('\n').Where(line => line.Contains("volume reset", StringComparison.Ordinal)),
             Is.Not.Empty.And.All.Match("volume restore.*volume reset"));
+    }
+
+    [Test]
+    public async Task The_advice_for_a_drained_node_offers_a_move_before_an_empty_volume()
+    {
+        await using var shop = await CommandCluster.StartAsync();
+        await shop.SucceedAsync($"{Create} --mount src=data,dst=/d app");
+        string[] advice =
+        [
+            await shop.SucceedAsync($"node drain -d {shop.NodesOf("db")}"),
+            shop.Cluster.ReasonOf(shop.IdOf("db")),
+            VolumeDiagnosis.Of(shop.Cluster.State).Single().ToString(),
+        ];
+        Assert.That(advice, Is.All.Match("volume move data NODE.*volume reset data"));
+    }
+
+    [Test]
+    public void A_stale_copy_that_was_deleted_through_Docker_is_no_longer_listed()
+    {
+        var rig = new BackupRig("data");
+        rig.SetPolicy("data");
+        rig.BackUp("data");
+        rig.Restore("data");
+        rig.Cluster.Report("a", _ => new() { IsFromBackup = true });
+        rig.Cluster.Run(rounds: 1);
+        Assert.That(rig.Cluster.Copies, Is.EquivalentTo(["data a", "data a stale"]));
+
+        rig.Cluster.Report("a", _ => new());
+        rig.Cluster.Run(rounds: 1);
+        Assert.That(rig.Cluster.Copies, Has.Length.EqualTo(2), "the engine's disk may not be mounted");
+
+        rig.Cluster.AddToEngine("a", rig.Active[0].EngineName, rig.Active[0].Id);
+        rig.Cluster.Run(rounds: 1);
+        Assert.That(rig.Cluster.Copies, Is.EqualTo(["data a"]));
     }
 }

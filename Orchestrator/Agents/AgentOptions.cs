@@ -18,6 +18,9 @@ public sealed record AgentOptions
 
     public required string Hostname { get; init; }
 
+    /// <inheritdoc cref="VolumeInventory.FormerNodeIds"/>
+    public ImmutableArray<string> FormerNodeIds { get; init; } = [];
+
     public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
 
     /// <summary>Kept back for the host itself.</summary>

@@ -124,6 +124,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             _unavailableSince = null;
             if (removals.Length > 0)
                 told = told with { Volumes = (told.Volumes ?? new()) with { Removals = [.. removals] } };
+            if (agent.Options.FormerNodeIds is { IsEmpty: false } former)
+                told = told with { Volumes = (told.Volumes ?? new()) with { FormerNodeIds = former } };
             return WithHost(told, agent) with { Resources = WithGeneric(told.Resources, agent.Options) };
         }
         catch (RuntimeException e)

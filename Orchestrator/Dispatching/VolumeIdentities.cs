@@ -37,6 +37,7 @@ internal static class VolumeIdentities
         return reported with
         {
             Volumes = [.. reported.Volumes.Select(found => IsAhead(found) ? found : found with { Identity = null })],
+            FormerNodeIds = state.Level < Formats.DataSafety ? [] : reported.FormerNodeIds,
         };
 
         bool IsAhead(EngineVolume found) => found.Identity is { } identity && state.Level >= Formats.DataSafety

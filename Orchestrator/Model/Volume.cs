@@ -106,6 +106,9 @@ public sealed record VolumeInventory
     /// <summary>It is from a restored cluster backup. The node's next report replaces it.</summary>
     [Key(2)] public bool IsFromBackup { get; init; }
 
+    /// <summary>The nodes that this host was before it joined again or restored a backup. It has their files.</summary>
+    [Key(3)] public ImmutableArray<string> FormerNodeIds { get; init; } = [];
+
     public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
 
     /// <summary>The volume is listed, or would be if it existed.</summary>

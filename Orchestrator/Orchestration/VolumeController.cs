@@ -16,7 +16,21 @@ public sealed class VolumeController : IController
         new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        NodesWithRows(change).Concat(NodesWithIdentities(change)).Distinct();
+        NodesWithRows(change).Concat(NodesWithIdentities(change)).Concat(RejoinedNodes(change)).Distinct();
+
+    /// <summary>The former node may be marked down before or after its host has joined again.</summary>
+    private static IEnumerable<string> RejoinedNodes(StateChange change)
+    {
+        if (change.Snapshot.Placements.IsEmpty)
+            yield break;
+        var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
+        if (changed is { Count: 0 })
+            yield break;
+        foreach (var node in change.Snapshot.Nodes.Values)
+            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } former }
+                && (changed is null || changed.Overlaps(former.Add(node.Key))))
+                yield return node.Key;
+    }
 
     /// <summary>The copies of a namespace that a restore has lost are recorded when it is created again.</summary>
     private static IEnumerable<string> NodesWithIdentities(StateChange change)
@@ -68,13 +82,30 @@ public sealed class VolumeController : IController
                 draft.PutKeepingGeneration(
                     volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
             }
+            else if (WasPruned(state, draft, volume))
+                draft.Delete(volume);
             else if (node is not null)
                 Reconcile(draft, volume, node);
             // Copies with data that a task needs stay, so that the task waits instead of starting empty.
             else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
                 draft.Delete(volume);
         }
-        return new ControllerDecision(draft.Changes.Any() ? [Transaction.Of([.. draft.Changes])] : [], null);
+        Change[] changes = [.. draft.Changes, .. PathHomes.AfterRejoin(state, node)];
+        return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
+    }
+
+    /// <summary>
+    /// A stale copy was deleted through Docker. Without an intact current copy its row stays: the row records a reset,
+    /// and the engine's disk may only be unmounted.
+    /// </summary>
+    private static bool WasPruned(StateSnapshot state, VolumeDraft draft, Volume volume)
+    {
+        if (volume is not { IsStale: true, Hold: null, Removal.Length: 0 }
+            || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node))
+            return false;
+        var users = new VolumeUsers(state);
+        return users.IsMissing(volume) && node.Description.Volumes?.Find(volume.EngineName) is null
+            && draft.CopiesOf(volume.Name).Any(copy => copy.IsActive && copy.IsCreated && !users.IsMissing(copy));
     }
 
     private static void Reconcile(VolumeDraft draft, Volume volume, Node node)

@@ -89,6 +89,7 @@ internal sealed class RunningNode : IAsyncDisposable
             DataDirectory = DataPaths.Create(new DataPaths(context.Options.DataDirectory).Agent),
             MemoryDirectory = HostMemory.Find(context.Options.DataDirectory),
             Hostname = context.Options.Hostname,
+            FormerNodeIds = NodeIdHistory.Record(context.Options.DataDirectory, node.State.NodeId),
             EngineLabels = context.Options.EngineLabels,
             Reserved = context.Options.Reserve,
             GenericResources = context.Options.GenericResources,

@@ -91,7 +91,7 @@ public static class Formats
     internal static int OfNode(Node node) => node switch
     {
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
-        { Description.Volumes.IsFromBackup: true } => DataSafety,
+        { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Gateway,
         { Tls: not null } => Teams,
         { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Volumes,

@@ -19,6 +19,12 @@ internal static class BackupRoutes
             Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
             Errors = [400, 404, 409],
         },
+        new($"POST {Volume}/accept", "acceptVolumeData", "Start a backup that accepts the data of a replaced volume")
+        {
+            Parameters = [new("name", "Name of the volume. It may contain `{{.Task.Slot}}`.")],
+            Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto),
+            Errors = [400, 404],
+        },
         .. Of(Volume, "Volume", "a volume", [new("name", "Name of the volume. Except for snapshots, it may contain `{{.Task.Slot}}`.")]),
         .. Of("/swarmnet/v1/cluster-backup", "Cluster", "the cluster state", []),
     ];
@@ -44,7 +50,6 @@ internal static class BackupRoutes
         },
         new($"POST {path}/runs", $"start{noun}Backup", $"Start a backup of {subject}")
         {
-            Parameters = parameters is [] ? [] : [new("accept", "`true` accepts the current data of a volume that was replaced.")],
             Response = RouteBody.Of(VolumeBackupJson.Wire.BackupResponseDto), Errors = [400, 404],
         },
         new($"POST {path}/cancel", $"cancel{noun}Backup", $"Cancel the unfinished backups and restores of {subject}")
@@ -56,5 +61,5 @@ internal static class BackupRoutes
             Request = RouteBody.Of(VolumeBackupJson.Wire.SnapshotQueryDto),
             Response = RouteBody.Of(VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto), Errors = [400, 404, 409],
         },
-    }.Select(row => row with { Parameters = [.. parameters, .. row.Parameters] });
+    }.Select(row => row with { Parameters = [.. parameters] });
 }

@@ -40,6 +40,14 @@ internal static class CurrentCopies
         };
     }
 
+    /// <summary>For an operation that leaves a stale copy on the node.</summary>
+    /// <returns>null if the node resolves names on its own socket</returns>
+    public static string? OlderNodeWarning(Node? node, string name) =>
+        node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.DataSafety)
+            ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
+                + "the current copy: upgrade the node"
+            : null;
+
     private static string RefusalFor(StateSnapshot state, Volume copy)
     {
         if (copy.Hold is { StopsTasks: true })

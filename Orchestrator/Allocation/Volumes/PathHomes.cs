@@ -53,6 +53,17 @@ internal static class PathHomes
         one.Paths.Any(path => path.IsWritable && other.Overlaps(path.Source))
         || other.Paths.Any(path => path.IsWritable && one.Overlaps(path.Source));
 
+    /// <summary>Binds the paths of a host's former nodes to its current one.</summary>
+    public static IEnumerable<Change> AfterRejoin(StateSnapshot state, Node? node)
+    {
+        if (node is not { IsReady: true, Description.Volumes.FormerNodeIds: { IsEmpty: false } former })
+            yield break;
+        foreach (var row in state.Placements.Values)
+            if (row.Home is { } home && former.Contains(home.NodeId.Value)
+                && home.Hostname == node.Description.Hostname && state.Node(home.NodeId) is not { IsDown: false })
+                yield return Change.Update(row with { Home = home with { NodeId = node.Id } });
+    }
+
     /// <param name="task">with its new status</param>
     /// <param name="changed">the records that this batch of statuses changes, by key</param>
     public static void Follow(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)

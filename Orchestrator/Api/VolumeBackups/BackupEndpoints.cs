@@ -27,6 +27,9 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
         routes.MapPost($"{Volumes}/{{name}}/restore", RestoreAsync).Requires(Verb.Update, Kind);
+        // Not a parameter of the runs, which an older manager would ignore.
+        routes.MapPost($"{Volumes}/{{name}}/accept", http => StartAsync(http, acceptsData: true))
+            .Requires(Verb.Create, Kind);
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
         Map(routes, "/swarmnet/v1/cluster-backup", _ => new(Verb.Create, "backup"));
     }
@@ -37,7 +40,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         Require(routes.MapPost(path, SetPolicyAsync), Verb.Update);
         Require(routes.MapDelete(path, http => WriteAsync(http, writes => writes.RemovePolicy())), Verb.Delete);
         Require(routes.MapGet($"{path}/runs", ListRunsAsync), Verb.Read);
-        Require(routes.MapPost($"{path}/runs", StartAsync), Verb.Create);
+        Require(routes.MapPost($"{path}/runs", http => StartAsync(http, acceptsData: false)), Verb.Create);
         Require(routes.MapPost($"{path}/cancel", http => WriteAsync(http, writes => writes.Cancel())), Verb.Update);
         Require(routes.MapPost($"{path}/snapshots", ListSnapshotsAsync).OnlyReads(), Verb.Read);
 
@@ -114,7 +117,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
-    private async Task StartAsync(HttpContext http)
+    private async Task StartAsync(HttpContext http, bool acceptsData)
     {
         var manager = context.RequireManager(http);
         var name = NameOf(http, manager);
@@ -122,7 +125,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         await manager.UntilAcceptedAsync(state =>
         {
             var writes = new BackupWrites(manager, state, name);
-            runs = writes.Start(acceptsData: http.Flag("accept"));
+            runs = writes.Start(acceptsData);
             // Writing the policy orders this request with the schedule and with other requests.
             return runs.Where(run => run.Meta.Version == 0).Select(Change.Create).Prepend(Change.Update(writes.Policy));
         }, http.RequestAborted);
@@ -140,6 +143,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         await manager.UntilAcceptedAsync(
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
         var latest = manager.State;
+        manager.Audit?.Name = string.Join(", ", RestoreRequest.SiblingsOf(latest, run).Prepend(name));
         await RespondAsync(http, latest, [run], RestoreRequest.WarningsOf(latest, run));
     }
 

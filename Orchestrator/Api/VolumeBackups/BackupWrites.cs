@@ -100,8 +100,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>
     public BackupRun[] Start(bool acceptsData)
     {
-        if (acceptsData && name.Length == 0)
-            throw ApiException.Bad("--accept applies only to volumes");
         if (acceptsData)
             ClusterLevel.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;

@@ -63,14 +63,25 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         return run;
     }
 
-    /// <summary>A client that does not wait for the run must still learn that other volumes may be replaced.</summary>
+    /// <summary>The other volumes that the run may replace. Its snapshot, which is chosen later, decides.</summary>
+    public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
+        run.IsAlone || !run.Settings.Command.IsEmpty || state.Level < Formats.DataSafety
+            ? []
+            : [.. new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true)];
+
+    /// <summary>They are in the response, because a client may not wait for the run.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
     {
-        if (run.IsAlone || !run.Settings.Command.IsEmpty || state.Level < Formats.DataSafety)
-            return [];
-        var siblings = new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true);
-        return siblings.Count == 0 ? []
-            : [$"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}"];
+        if (run.NodeId is not { } id || state.Node(id) is not { } target)
+            yield break;
+        if (SiblingsOf(state, run) is { Length: > 0 } siblings)
+            yield return "if they were saved in the same stop, these volumes are restored too: "
+                + string.Join(", ", siblings);
+        if (new RestoreTargets(state, run.Namespace, run.Volume).RefusalBy(target) is { } refusal)
+            yield return $"the volume's tasks will wait after the restore, because {refusal}";
+        foreach (var copy in BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume))
+            if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
+                yield return warning;
     }
 
     /// <summary>The volume's tasks may execute what the snapshot holds.</summary>

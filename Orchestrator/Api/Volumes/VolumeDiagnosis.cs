@@ -43,7 +43,7 @@ internal static class VolumeDiagnosis
             && (node is not { IsDown: false } || Draining.MoveRequestOf(node) is null))
             return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                 $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
-                ?? $"make the node active again; or {VolumeAdvice.StartEmpty(EngineNames.Arguments(volume.Name))}");
+                ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
         if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
             return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
                 "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");

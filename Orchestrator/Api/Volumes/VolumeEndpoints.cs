@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orchestrator.Allocation.Volumes;
 using Orchestrator.Api.Common;
 using Orchestrator.Api.Contracts;
 using Orchestrator.Api.Http;
@@ -43,8 +44,11 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var manager = RequireMoves(http);
         ImmutableArray<Change> changes = [];
         await manager.UntilAcceptedAsync(state => changes = decide(manager, state), http.RequestAborted);
-        await Respond.JsonAsync(
-            http, VolumeMoveMapper.ToDto((VolumeMove)changes[0].Value!), VolumeJson.Wire.VolumeMoveDto);
+        var move = (VolumeMove)changes[0].Value!;
+        var dto = VolumeMoveMapper.ToDto(move);
+        if (!move.IsCancelRequested)
+            dto.Warning = CurrentCopies.OlderNodeWarning(manager.State.Node(move.Source), move.Volumes[0]);
+        await Respond.JsonAsync(http, dto, VolumeJson.Wire.VolumeMoveDto);
     }
 
     private Task InspectMoveAsync(HttpContext http)

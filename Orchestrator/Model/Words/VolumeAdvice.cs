@@ -11,6 +11,10 @@ public static class VolumeAdvice
     /// <inheritdoc cref="Lost"/>
     public static string NodeDown(string arguments) => $"bring the node back; or {Lost(arguments)}";
 
+    /// <summary>For a volume whose node responds, but does not run its task.</summary>
+    public static string Movable(string arguments) =>
+        $"move the data: swarmnet volume move {arguments} NODE; or {StartEmpty(arguments)}";
+
     public static string StartEmpty(string arguments) =>
         $"start with an empty volume: swarmnet volume reset {arguments}";
 }

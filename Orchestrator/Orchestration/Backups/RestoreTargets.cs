@@ -13,6 +13,7 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
     private const int MaxTrials = 50;
 
     private readonly VolumeSiblings _siblings = new(state, space);
+    private MoveGroup? _trial;
 
     /// <summary>Current specs decide: a task on a dead node may still have an outdated one.</summary>
     private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
@@ -36,11 +37,14 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
         var withRestic = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
         var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => !withRestic.Contains(node.Id))
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxTrials).ToList();
-        if (copies is not [var lost])
-            return ranked.FirstOrDefault();
-        var trial = new MoveGroup(state, copies, lost.Meta.UpdatedAt);
-        return ranked.Find(node => trial.RefusalBy(node) is null) ?? ranked.FirstOrDefault();
+        return ranked.Find(node => RefusalBy(node) is null) ?? ranked.FirstOrDefault();
     }
+
+    /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
+    public string? RefusalBy(Node node) =>
+        BackupCatalog.ActiveCopies(state, space, volume) is [var copy] && copy.NodeId != node.Id
+            ? (_trial ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
+            : null;
 
     /// <returns>null if the node can take the copy</returns>
     public string? ProblemOf(Node node)

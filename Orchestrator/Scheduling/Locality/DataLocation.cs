@@ -84,7 +84,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     /// <summary>How the task can start on another node.</summary>
     public string WithoutNode =>
-        Path?.Advice() ?? (IsLost ? VolumeAdvice.Lost(Arguments) : VolumeAdvice.StartEmpty(Arguments));
+        Path?.Advice() ?? (IsLost ? VolumeAdvice.Lost(Arguments) : VolumeAdvice.Movable(Arguments));
 
     public bool AllowsNoNode => IsAmbiguous || Hold is not null;
 

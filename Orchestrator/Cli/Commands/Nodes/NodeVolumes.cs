@@ -34,7 +34,7 @@ internal static class NodeVolumes
             var until = isRemoval ? "the host joins again" : "the node is active again";
             var advice = isRemoval || copy.NodeState == "down"
                 ? VolumeAdvice.Lost(arguments)
-                : VolumeAdvice.StartEmpty(arguments);
+                : VolumeAdvice.Movable(arguments);
             text += $" {string.Join(", ", waiting)} will wait until {until}. To run elsewhere, {advice}";
         }
         if (copy.FailsOver.Count > 0)

@@ -84,6 +84,7 @@ internal static class StackDeploy
         var steps = await PreviewAsync(run, files, builds, ct);
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine(UpToDate);
+        DeletedMounts.Warn(run, steps);
         await new StackDeployment(run, steps, run.Out).SendAsync(ct);
         await run.Out.FlushAsync(ct);
         return await WaitAsync(run, steps, timeout, ct);

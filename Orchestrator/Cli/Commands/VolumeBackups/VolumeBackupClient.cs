@@ -1,5 +1,6 @@
 using Orchestrator.Api.Contracts;
 using Orchestrator.Cli.Client;
+using Orchestrator.Cli.Commands.Volumes;
 
 namespace Orchestrator.Cli.Commands.VolumeBackups;
 
@@ -17,10 +18,21 @@ internal static class VolumeBackupClient
     public static Task RemoveBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.DeleteAsync(PathOf(volume), ct);
 
-    public static Task<BackupResponseDto> StartBackupAsync(
-        this ApiClient api, string volume, bool acceptsData, CancellationToken ct) => api.PostAsync(
-        PathOf(volume, "/runs") + (acceptsData ? "?accept=true" : ""), body: null,
-        VolumeBackupJson.Wire.BackupResponseDto, ct);
+    public static async Task<BackupResponseDto> StartBackupAsync(
+        this ApiClient api, string volume, bool acceptsData, CancellationToken ct)
+    {
+        if (acceptsData && volume.Length == 0)
+            throw CliException.Usage("--accept applies only to volumes");
+        try
+        {
+            var path = PathOf(volume, acceptsData ? "/accept" : "/runs");
+            return await api.PostAsync(path, body: null, VolumeBackupJson.Wire.BackupResponseDto, ct);
+        }
+        catch (CliException e) when (acceptsData && e.Code != ErrorCodes.UpgradeRequired && PathClient.IsUnsupported(e))
+        {
+            throw new CliException(ExitCode.Failed, "--accept requires version 0.4", null, "Upgrade all managers.");
+        }
+    }
 
     public static Task<IReadOnlyList<BackupRunDto>> ListBackupRunsAsync(
         this ApiClient api, string volume, CancellationToken ct) =>
