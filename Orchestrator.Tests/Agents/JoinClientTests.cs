@@ -98,8 +98,13 @@ internal sealed class JoinClientTests
     public async Task A_manager_that_accepts_and_never_answers_is_unreachable_in_five_seconds()
     {
         var manager = await ManagerAsync(hangs: true);
+        var clock = new FakeTimeProvider();
+        clock.Set(TimeProvider.System.GetUtcNow() - clock.GetUtcNow());
 
-        var problem = await ProblemAsync(manager.Address, _token);
+        var joining = new JoinClient(clock).JoinAsync(manager.Address, _token, Host, CancellationToken.None);
+        await Eventually.True("the join request", () => _requests.Count > 0);
+        clock.Advance(TimeSpan.FromSeconds(5));
+        var problem = (await Assert.ThrowsAsync<JoinException>(async () => await joining))!;
 
         Assert.That((problem.Failure, _requests.Count), Is.EqualTo((JoinFailure.Unreachable, 1)));
         Assert.That(problem.Message, Does.Contain("did not respond within 5 s"));

@@ -119,11 +119,11 @@ internal sealed class LogStreamTests
         {
             foreach (var id in some)
                 await AskAsync(id, follow: true, 1);
-            await Eventually.TrueAsync(() => some.All(id => Lines(id) == 2), "the lines so far have come");
+            await Eventually.True("the lines so far have come", () => some.All(id => Lines(id) == 2), pauseMs: 1);
             foreach (var id in some)
                 await _session.SendAsync(new LogCancel { RequestId = id });
-            await Eventually.TrueAsync(() => some.All(_manager.LogEnds.ContainsKey), "the calls have ended");
-            await Eventually.TrueAsync(() => _rig.Runtime.OpenLogs == 0, "the runtime's streams are closed");
+            await Eventually.True("the calls have ended", () => some.All(_manager.LogEnds.ContainsKey), pauseMs: 1);
+            await Eventually.True("the runtime's streams are closed", () => _rig.Runtime.OpenLogs == 0, pauseMs: 1);
         }
         return OpenFiles();
     }

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Agents;
 using Orchestrator.Model;
 using Orchestrator.Runtime;
@@ -129,8 +128,7 @@ internal sealed class NetworkProbeTests
 
     private static async Task<WebApplication> ServeAsync(RequestDelegate handler, Action<ListenOptions>? configure = null)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = TestServer.CreateBuilder();
         builder.WebHost.UseKestrelHttpsConfiguration()
             .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, configure ?? (_ => { })));
         var server = builder.Build();

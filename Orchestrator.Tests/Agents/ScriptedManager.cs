@@ -12,10 +12,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Security;
 using Orchestrator.Serialization;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Agents;
 
@@ -55,8 +55,7 @@ internal sealed class ScriptedManager : IAsyncDisposable
 
     public static async Task<ScriptedManager> StartAsync(NodeIdentity identity, int port = 0)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = TestServer.CreateBuilder();
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(1));
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen =>

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Routing.Matching;
 using Microsoft.Extensions.DependencyInjection;
 using Orchestrator.Api;
 using Orchestrator.Api.Http;
@@ -22,6 +23,7 @@ internal sealed class ApiHost : IAsyncDisposable
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly WebApplication app;
+    private readonly SharedApiMatcher matcher = new();
 
     /// <summary>Seeded, because ids decide a service's virtual address and the order of lists.</summary>
     private readonly IdSource ids = SeededIds();
@@ -30,8 +32,10 @@ internal sealed class ApiHost : IAsyncDisposable
     {
         Context = new ApiContext(Node, RegistryServer.Client());
         builder.Services.AddAccessControl(new ApiAuthenticator(Context));
+        builder.Services.AddSingleton<EndpointSelector>(matcher);
         app = builder.Build();
         ApiApplication.Map(app, Context, TimeProvider.System);
+        matcher.TakeOver(app);
     }
 
     public FakeNode Node { get; } = new();
@@ -50,16 +54,14 @@ internal sealed class ApiHost : IAsyncDisposable
 
     public string Address => app.Urls.First();
 
-    public IEnumerable<RouteEndpoint> Endpoints =>
-        ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>();
+    public IEnumerable<RouteEndpoint> Endpoints => matcher.Endpoints;
 
     public StateSnapshot State => Store.Current;
 
     public static async Task<ApiHost> StartAsync()
     {
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
-        builder.Services.AddRoutingCore();
+        var builder = TestServer.CreateBuilder();
+        builder.WebHost.ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
         var host = new ApiHost(builder);
         host.Proposer = new StoreProposer(host.Store);
         await host.app.StartAsync();

@@ -7,18 +7,20 @@ namespace Orchestrator.Tests.Builders;
 internal static class Eventually
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private const double MinPauseMs = 20;
+    private const double MaxPauseMs = 250;
 
     /// <summary>The first reading that is as expected.</summary>
     public static async Task<T> Get<T>(
-        string missing, Func<Task<T>> read, Func<T, bool> expected, TimeSpan? patience = null)
+        string missing, Func<Task<T>> read, Func<T, bool> expected, TimeSpan? patience = null,
+        double pauseMs = MinPauseMs)
     {
         var limit = patience ?? Patience;
         var start = TimeProvider.System.GetTimestamp();
-        using var timer = new PeriodicTimer(Pause);
         object? last;
-        do
+        while (true)
         {
+            var readStart = TimeProvider.System.GetTimestamp();
             try
             {
                 var seen = await read();
@@ -30,13 +32,18 @@ internal static class Eventually
             {
                 last = exception.Message;
             }
+            if (TimeProvider.System.GetElapsedTime(start) >= limit)
+                break;
+            // Without a longer pause, a reading that starts a process would occupy a core for the whole wait.
+            var cost = TimeProvider.System.GetElapsedTime(readStart).TotalMilliseconds;
+            var pause = TimeSpan.FromMilliseconds(Math.Clamp(2 * cost, pauseMs, MaxPauseMs));
+            await Task.Delay(pause, TimeProvider.System);
         }
-        while (TimeProvider.System.GetElapsedTime(start) < limit && await timer.WaitForNextTickAsync());
         throw new AssertionException($"after {limit.TotalSeconds} s still missing: {missing}. Last seen: {Text(last)}");
     }
 
-    public static Task True(string missing, Func<bool> look, TimeSpan? patience = null) =>
-        Get(missing, () => Task.FromResult(look()), seen => seen, patience);
+    public static Task True(string missing, Func<bool> look, TimeSpan? patience = null, double pauseMs = MinPauseMs) =>
+        Get(missing, () => Task.FromResult(look()), seen => seen, patience, pauseMs);
 
     /// <param name="seen">what to say when it does not happen</param>
     public static async Task TrueAsync(Func<bool> condition, string what, Func<string>? seen = null)

@@ -7,7 +7,6 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Registries;
 using Orchestrator.Tests.Integration;
 
@@ -40,8 +39,7 @@ internal sealed class RegistryServer : IAsyncDisposable
     private RegistryServer(RegistryDoor door, Action<IWebHostBuilder> listen)
     {
         _door = door;
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = TestServer.CreateBuilder();
         listen(builder.WebHost);
         _app = builder.Build();
         _app.Run(AnswerAsync);

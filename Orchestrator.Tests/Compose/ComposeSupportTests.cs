@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
@@ -38,6 +39,7 @@ public sealed class ComposeSupportTests
 
     private static readonly Regex UnknownKey = new(@"^(?:(?<section>\S+)\.)?\w+: unknown key\.(?: Valid keys: (?<keys>.*))?");
     private static readonly Regex AllowedValues = new("expected one of (.*), but found");
+    private static readonly ConcurrentDictionary<string, Outcome> Outcomes = new();
 
     [Test]
     public void The_manual_lists_what_the_planner_does_with_each_key()
@@ -153,12 +155,15 @@ public sealed class ComposeSupportTests
             reason.Replace("|", @"\|", StringComparison.Ordinal));
     }
 
-    private static Outcome Plan(SampleSection section, string entry)
+    private static Outcome Plan(SampleSection section, string entry) =>
+        Outcomes.GetOrAdd(section.Template.Replace("@", entry, StringComparison.Ordinal), PlanFile);
+
+    private static Outcome PlanFile(string compose)
     {
         var files = new Dictionary<string, string>
         {
             ["/project/base.yml"] = BaseFile,
-            ["/project/compose.yml"] = section.Template.Replace("@", entry, StringComparison.Ordinal),
+            ["/project/compose.yml"] = compose,
             ["/project/other.yml"] = "services: { other: { image: redis, user: other } }",
             ["/project/sample"] = "A=2",
             ["/project/quoted.env"] = "A=\"1\"",

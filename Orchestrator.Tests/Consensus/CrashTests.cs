@@ -14,7 +14,7 @@ public sealed class CrashTests
     private TemporaryDirectory _directory = null!;
 
     [SetUp]
-    public void SetUp() => _directory = new TemporaryDirectory();
+    public void SetUp() => _directory = TemporaryDirectory.InMemory();
 
     [TearDown]
     public void TearDown() => _directory.Dispose();

@@ -13,7 +13,7 @@ public sealed class KeyRotationTests
     [SetUp]
     public void SetUp()
     {
-        _directory = new TemporaryDirectory();
+        _directory = TemporaryDirectory.InMemory();
         _options = NodeBench.Options(_directory);
     }
 

@@ -1,4 +1,5 @@
 using Orchestrator.Model;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Dispatching;
 
@@ -21,12 +22,17 @@ public sealed class HeartbeatTests
         await back;
     }
 
-    [Test, CancelAfter(300_000)] // the leader discounts the time for which it was itself delayed
-    public async Task A_node_that_never_connects_is_down_after_a_while(CancellationToken ct)
+    [Test]
+    public async Task A_node_that_never_connects_is_down_after_a_while()
     {
-        await using var manager = await ManagerUnderTest.StartAsync(TimeSpan.FromMilliseconds(100));
+        var clock = new FakeTimeProvider();
+        await using var manager = await ManagerUnderTest.StartAsync(Defaults.HeartbeatPeriod, clock);
         using var node = manager.AddNode();
-        await manager.UntilAsync(state => state.Node(node.NodeId)!.Status.State == NodeState.Down, ct);
+        await Eventually.True("the node is down", () =>
+        {
+            clock.Advance(TimeSpan.FromSeconds(1));
+            return manager.State.Node(node.NodeId)!.Status.State == NodeState.Down;
+        });
     }
 
     [Test]

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Dispatching;
 using Orchestrator.Dispatching.Streams;
@@ -13,6 +12,7 @@ using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Security.Access;
 using Orchestrator.Store;
+using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Security;
 
 namespace Orchestrator.Tests.Dispatching;
@@ -23,10 +23,13 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
     private CancellationTokenSource stop = new();
     private readonly NodeIdentity identity;
     private readonly WebApplication app;
+    private readonly TimeProvider time;
     private Task running = Task.CompletedTask;
 
-    private ManagerUnderTest(TimeSpan heartbeatPeriod)
+    private ManagerUnderTest(TimeSpan heartbeatPeriod, FakeTimeProvider? clock)
     {
+        clock?.Set(Now - clock.GetUtcNow()); // certificates and rows have real dates
+        time = clock ?? TimeProvider.System;
         Proposer = new DirectProposer(Store);
         Pki = new TestPki(Now.AddDays(-1));
         identity = Pki.Manager(Now);
@@ -74,9 +77,10 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
     public Uri Address => new(app.Services.GetRequiredService<IServer>()
         .Features.Get<IServerAddressesFeature>()!.Addresses.Single());
 
-    public static async Task<ManagerUnderTest> StartAsync(TimeSpan? heartbeatPeriod = null)
+    public static async Task<ManagerUnderTest> StartAsync(
+        TimeSpan? heartbeatPeriod = null, FakeTimeProvider? clock = null)
     {
-        var manager = new ManagerUnderTest(heartbeatPeriod ?? TimeSpan.FromMinutes(1));
+        var manager = new ManagerUnderTest(heartbeatPeriod ?? TimeSpan.FromMinutes(1), clock);
         await manager.app.StartAsync();
         return manager;
     }
@@ -168,7 +172,7 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
     private Dispatcher Lead()
     {
         Term++;
-        var context = new DispatchingContext(Store, Proposer, TimeProvider.System, IdSource.Secure)
+        var context = new DispatchingContext(Store, Proposer, time, IdSource.Secure)
         {
             ManagerAddresses = () => ManagerAddresses,
             Incarnation = 7,
@@ -193,8 +197,7 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
 
     private WebApplication BuildApp()
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = TestServer.CreateBuilder();
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(
             options => options.ShutdownTimeout = TimeSpan.FromSeconds(2));
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(

@@ -34,7 +34,7 @@ public sealed class GroupAdmissionTests
     [SetUp]
     public async Task SetUp()
     {
-        _directory = new TemporaryDirectory();
+        _directory = TemporaryDirectory.InMemory();
         _pki = new TestPki(TimeProvider.System.GetUtcNow().AddDays(-1));
         Host(NodeRole.Manager);
         Host(NodeRole.Manager);

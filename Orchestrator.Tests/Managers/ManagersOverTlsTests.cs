@@ -22,7 +22,7 @@ public sealed class ManagersOverTlsTests
     [SetUp]
     public void SetUp()
     {
-        _directory = new TemporaryDirectory();
+        _directory = TemporaryDirectory.InMemory();
         _pki = new TestPki(TimeProvider.System.GetUtcNow().AddDays(-1));
     }
 

@@ -21,13 +21,17 @@ internal sealed record SourceFile(string Path, string Text, CompilationUnitSynta
 /// <summary>The repository's own sources, for the tests that keep its rules.</summary>
 internal static class SourceTree
 {
+    // Lazy, because parsing takes seconds and test discovery needs only the root directory.
+    private static readonly Lazy<ImmutableArray<SourceFile>> ProductFiles = new(() => Read("Orchestrator"));
+    private static readonly Lazy<ImmutableArray<SourceFile>> TestFiles = new(() => Read("Orchestrator.Tests"));
+
     public static string RootDirectory { get; } = FindRoot();
 
-    public static ImmutableArray<SourceFile> Product { get; } = Read("Orchestrator");
+    public static ImmutableArray<SourceFile> Product => ProductFiles.Value;
 
-    public static ImmutableArray<SourceFile> Tests { get; } = Read("Orchestrator.Tests");
+    public static ImmutableArray<SourceFile> Tests => TestFiles.Value;
 
-    public static ImmutableArray<SourceFile> All { get; } = [.. Product, .. Read("Orchestrator.Generator"), .. Tests];
+    public static ImmutableArray<SourceFile> All => [.. Product, .. Read("Orchestrator.Generator"), .. Tests];
 
     private static ImmutableArray<SourceFile> Read(string project) =>
     [

@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Security;
 
@@ -116,8 +116,7 @@ public sealed class ClusterCaTests
 
     private async Task<WebApplication> Serve(NodeIdentity identity, string ca)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = TestServer.CreateBuilder();
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(System.Net.IPAddress.Loopback, 0, listen =>
         {

@@ -9,6 +9,12 @@ namespace Orchestrator.Tests.Serialization;
 /// <summary>A type that cannot be written does not compile, or says so the first time, in words that name it.</summary>
 public sealed class UnfitTypeTests
 {
+    private static readonly MetadataReference[] References =
+    [
+        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            .Select(path => MetadataReference.CreateFromFile(path)),
+    ];
+
     [TestCase("[Key(0)] public int One { get; init; } [Key(0)] public int Two { get; init; }", "Unfit.Two shares key 0")]
     [TestCase("public int Lost { get; init; }", "Unfit.Lost can be set but has no [Key]")]
     [TestCase("[Key(-1)] public int One { get; init; }", "Unfit.One needs a key from 0 to 255")]
@@ -71,11 +77,10 @@ public sealed class UnfitTypeTests
             public sealed record Plain;
             """;
         const string Usings = "global using System.Collections.Immutable; global using MessagePack;";
-        var platform = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
             typeof(UnfitTypeTests).Assembly.GetName().Name, // the product shows its formatters to the tests only
             [CSharpSyntaxTree.ParseText(text, path: "Unfit.cs"), CSharpSyntaxTree.ParseText(Usings)],
-            platform.Select(path => MetadataReference.CreateFromFile(path)),
+            References,
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
         CSharpGeneratorDriver.Create(new FormatterGenerator())
             .RunGeneratorsAndUpdateCompilation(compilation, out var whole, out _);

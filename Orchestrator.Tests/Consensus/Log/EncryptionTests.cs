@@ -15,7 +15,7 @@ public sealed class EncryptionTests
     [SetUp]
     public void SetUp()
     {
-        _directory = new TemporaryDirectory();
+        _directory = TemporaryDirectory.InMemory();
         _options = StorageBench.Options(_directory.Path);
     }
 

@@ -14,7 +14,7 @@ public sealed class FirstFormatTests
     [SetUp]
     public void SetUp()
     {
-        _directory = new TemporaryDirectory();
+        _directory = TemporaryDirectory.InMemory();
         _options = StorageBench.Options(_directory.Path);
         FirstFormat.WriteHardState(_directory.Path, "node-1", term: 1);
         FirstFormat.WriteSegment(_directory.Path, 1, "a", "b", "c");

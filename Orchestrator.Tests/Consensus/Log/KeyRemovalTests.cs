@@ -11,7 +11,7 @@ public sealed class KeyRemovalTests
     [Test]
     public void No_snapshot_outlives_its_key_when_only_the_keys_file_reaches_the_disk()
     {
-        using var directory = new TemporaryDirectory();
+        using var directory = TemporaryDirectory.InMemory();
         var isComplete = false;
         for (var operations = 0; !isComplete; operations++)
         {
@@ -45,7 +45,7 @@ public sealed class KeyRemovalTests
     [TestCase(DataFiles.SnapshotSuffix), TestCase(DataFiles.ReceiveSuffix)]
     public void A_deleted_file_that_came_back_without_its_key_is_deleted_again(string suffix)
     {
-        using var directory = new TemporaryDirectory();
+        using var directory = TemporaryDirectory.InMemory();
         var options = StorageBench.Options(directory.Child("raft"));
         string path;
         using (var bench = StorageBench.Open(options))

@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Consensus.Log;
 /// <summary>A log in a temporary directory, and what was read from it.</summary>
 internal sealed class LogBench : IDisposable
 {
-    private readonly TemporaryDirectory _directory = new();
+    private readonly TemporaryDirectory _directory = TemporaryDirectory.InMemory();
 
     public string Path => _directory.Path;
 

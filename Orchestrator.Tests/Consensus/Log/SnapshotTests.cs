@@ -14,7 +14,7 @@ public sealed class SnapshotTests
     [SetUp]
     public void SetUp()
     {
-        _directory = new TemporaryDirectory();
+        _directory = TemporaryDirectory.InMemory();
         _options = StorageBench.Options(_directory.Child("log"));
     }
 

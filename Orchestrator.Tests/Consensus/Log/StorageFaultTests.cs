@@ -10,7 +10,7 @@ public sealed class StorageFaultTests
     private TemporaryDirectory _directory = null!;
 
     [SetUp]
-    public void SetUp() => _directory = new TemporaryDirectory();
+    public void SetUp() => _directory = TemporaryDirectory.InMemory();
 
     [TearDown]
     public void TearDown() => _directory.Dispose();

@@ -73,8 +73,16 @@ public sealed class DockerRuntimeTests
         await using var engine = await FakeEngine.StartAsync(context => !IsOfImages(context)
             ? context.Json("""{"ServerVersion":"20.10.24"}""")
             : hangs ? context.Hang() : context.Json("{}"));
-        await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        var description = await runtime.DescribeAsync(default).WaitAsync(Patience);
+        var clock = new FakeTimeProvider();
+        await using var runtime = RuntimeTasks.Runtime(engine.Client(time: clock));
+        var describing = runtime.DescribeAsync(default);
+        if (hangs)
+        {
+            var imagesTimeout = TimeSpan.FromSeconds(11);
+            await clock.UntilTimerAsync(imagesTimeout);
+            clock.Advance(imagesTimeout);
+        }
+        var description = await describing.WaitAsync(Patience);
         Assert.That(description.EngineVersion, Is.EqualTo("20.10.24"));
         Assert.That(description.Images, Is.Empty);
     }

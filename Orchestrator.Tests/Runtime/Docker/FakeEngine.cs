@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 using Orchestrator.Runtime.Docker;
+using Orchestrator.Tests.Builders;
 
 namespace Orchestrator.Tests.Runtime.Docker;
 
@@ -15,8 +15,7 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     private FakeEngine(RequestDelegate script)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = TestServer.CreateBuilder();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(Socket));
         _app = builder.Build();
         _app.Run(async context =>
