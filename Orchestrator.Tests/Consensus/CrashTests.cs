@@ -9,7 +9,7 @@ public sealed class CrashTests
 {
     private const int Lives = 8;
 
-    private static readonly int[] Seeds = [.. Enumerable.Range(1, TestScale.Choose(sample: 25, all: 25, longRun: 600))];
+    private static readonly int[] Seeds = [.. Enumerable.Range(1, TestScale.Choose(sample: 10, all: 25, longRun: 600))];
 
     private TemporaryDirectory _directory = null!;
 

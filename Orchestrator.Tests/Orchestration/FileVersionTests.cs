@@ -92,7 +92,7 @@ public sealed class FileVersionTests
 
     /// <summary>Whatever people do, what a revision names is there, so that each one is a way back.</summary>
     [Test]
-    public void Nothing_that_a_kept_revision_names_is_ever_forgotten([Range(1, 20)] int seed)
+    public void Nothing_that_a_kept_revision_names_is_ever_forgotten([Seeds(20)] int seed)
     {
         var life = new ControlPlane(seed);
         life.AddNode("a");

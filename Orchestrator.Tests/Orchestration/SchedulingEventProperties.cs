@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Orchestration;
 public sealed class SchedulingEventProperties
 {
     [Test]
-    public void Whatever_fits_is_placed_though_only_some_changes_count([Range(1, 200)] int seed)
+    public void Whatever_fits_is_placed_though_only_some_changes_count([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { HasPriorities = seed % 2 == 0, HasNetworks = seed % 4 >= 2 };
         var driver = new Driver(cluster);

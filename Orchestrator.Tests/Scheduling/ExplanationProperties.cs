@@ -10,7 +10,7 @@ public sealed class ExplanationProperties
 {
     /// <summary>Each waiting group alone, after every task that the one before it was given.</summary>
     [Test]
-    public void An_explanation_agrees_with_the_decision([Range(1, 200)] int seed)
+    public void An_explanation_agrees_with_the_decision([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
         foreach (var state in cluster.Decisions())
@@ -19,7 +19,7 @@ public sealed class ExplanationProperties
     }
 
     [Test]
-    public void Every_task_of_a_group_goes_to_the_first_of_the_explanation_before_it([Range(1, 100)] int seed)
+    public void Every_task_of_a_group_goes_to_the_first_of_the_explanation_before_it([Seeds(100)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { CanDraw = false };
         for (var round = 0; round < 3; round++)

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Scheduling;
 public sealed class PreemptionProperties
 {
     [Test]
-    public void Strictly_lower_tasks_go_as_few_as_make_room_and_never_for_what_fits([Range(1, 200)] int seed)
+    public void Strictly_lower_tasks_go_as_few_as_make_room_and_never_for_what_fits([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { HasPriorities = true };
         foreach (var state in cluster.Crowded())
@@ -31,7 +31,7 @@ public sealed class PreemptionProperties
     }
 
     [Test]
-    public void In_the_end_nobody_waits_whom_lower_tasks_could_make_room_for([Range(1, 200)] int seed)
+    public void In_the_end_nobody_waits_whom_lower_tasks_could_make_room_for([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { HasPriorities = true };
         foreach (var _ in cluster.Crowded())

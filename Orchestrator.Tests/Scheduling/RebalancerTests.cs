@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Scheduling;
 public sealed class RebalancerTests
 {
     [Test]
-    public void Moves_come_to_an_end_violate_no_filter_and_lose_no_task([Range(1, 150)] int seed)
+    public void Moves_come_to_an_end_violate_no_filter_and_lose_no_task([Seeds(150)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
         foreach (var _ in cluster.Live())
@@ -32,7 +32,7 @@ public sealed class RebalancerTests
 
     /// <summary>By replacements that the scheduler places, with the old tasks running beside them.</summary>
     [Test]
-    public void Moves_that_are_made_come_to_an_end_too([Range(1, 100)] int seed)
+    public void Moves_that_are_made_come_to_an_end_too([Seeds(100)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { CanDraw = false };
         foreach (var _ in cluster.Live())

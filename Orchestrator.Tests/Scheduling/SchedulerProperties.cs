@@ -10,7 +10,7 @@ public sealed class SchedulerProperties
     private const int Seeds = 150;
 
     [Test]
-    public void No_filter_is_violated_and_what_waits_fits_nowhere([Range(1, Seeds)] int seed)
+    public void No_filter_is_violated_and_what_waits_fits_nowhere([Seeds(Seeds)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
         foreach (var state in cluster.Live())
@@ -33,7 +33,7 @@ public sealed class SchedulerProperties
 
     /// <summary>What a scheduler keeps between two decisions only saves work.</summary>
     [Test]
-    public void A_scheduler_that_remembers_decides_as_one_that_does_not([Range(1, Seeds)] int seed)
+    public void A_scheduler_that_remembers_decides_as_one_that_does_not([Seeds(Seeds)] int seed)
     {
         var remembering = new Scheduler();
         var cluster = new GeneratedCluster(seed);
@@ -46,7 +46,7 @@ public sealed class SchedulerProperties
 
     /// <summary>One waiting service at a time: what a group knows of itself is what the state would say.</summary>
     [Test]
-    public void A_group_is_placed_as_its_tasks_one_by_one([Range(1, 250)] int seed)
+    public void A_group_is_placed_as_its_tasks_one_by_one([Seeds(250)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { CanDraw = false };
         for (var round = 0; round < 4; round++)
@@ -101,7 +101,7 @@ public sealed class SchedulerProperties
 
     /// <summary>Equal nodes; tasks of one size each service: first fit with the larger ones first as the measure.</summary>
     [Test]
-    public void Binpack_uses_no_more_nodes_than_first_fit([Range(1, 100)] int seed)
+    public void Binpack_uses_no_more_nodes_than_first_fit([Seeds(100)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);
@@ -128,7 +128,7 @@ public sealed class SchedulerProperties
     }
 
     [Test]
-    public void Another_node_never_makes_less_fit([Range(1, 200)] int seed)
+    public void Another_node_never_makes_less_fit([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
         cluster.AddServiceAlone(); // of several groups one could take from another what the new node has drawn it away from

@@ -15,7 +15,7 @@ namespace Orchestrator.Tests.Scheduling;
 public sealed class UsagePlacementProperties
 {
     [Test]
-    public void A_scheduler_with_caches_decides_as_a_new_one([Range(1, 60)] int seed)
+    public void A_scheduler_with_caches_decides_as_a_new_one([Seeds(60)] int seed)
     {
         var (cluster, cached) = (new GeneratedCluster(seed, withUsage: true), new Scheduler());
         foreach (var _ in cluster.Decisions())
@@ -29,7 +29,7 @@ public sealed class UsagePlacementProperties
     }
 
     [Test]
-    public void A_burst_is_placed_as_in_successive_decisions_and_as_explained([Range(1, 60)] int seed)
+    public void A_burst_is_placed_as_in_successive_decisions_and_as_explained([Seeds(60)] int seed)
     {
         var cluster = new GeneratedCluster(seed, withUsage: true) { CanDraw = false };
         var plane = cluster.Plane;
@@ -106,7 +106,7 @@ public sealed class UsagePlacementProperties
 
     /// <summary>Demand is constant, but each sample is off by up to 30%.</summary>
     [Test]
-    public void Automatic_relief_ends_and_moves_no_task_back([Range(1, 6)] int seed)
+    public void Automatic_relief_ends_and_moves_no_task_back([Seeds(6)] int seed)
     {
         var plane = new ControlPlane(seed);
         var (random, demand) = (plane.Random, new Dictionary<ServiceId, double>());

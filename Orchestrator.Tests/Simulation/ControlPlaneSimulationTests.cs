@@ -20,7 +20,7 @@ public sealed class ControlPlaneSimulationTests
     private static readonly int SeedsPerHundred = TestScale.Choose(sample: 10, all: 20, longRun: Hundred);
 
     [Test]
-    public void Whatever_happens_nothing_is_overcommitted_and_in_the_end_everything_runs([Range(1, Long)] int seed)
+    public void Whatever_happens_nothing_is_overcommitted_and_in_the_end_everything_runs([Seeds(Long)] int seed)
     {
         var plane = new ControlPlane(seed);
         if (seed % 2 == 0)

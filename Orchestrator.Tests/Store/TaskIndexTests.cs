@@ -12,7 +12,7 @@ public sealed class TaskIndexTests
     private const int AboutAsManyAsAreCounted = 32;
 
     [Test]
-    public void Indexes_agree_with_the_tasks_through_a_random_life([Range(1, 25)] int seed)
+    public void Indexes_agree_with_the_tasks_through_a_random_life([Seeds(25)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);

@@ -8,7 +8,7 @@ public sealed class DataSimulationTests
     private const int Hosts = 4;
     private const int MaxSeeds = 100;
 
-    private static readonly int Seeds = TestScale.Choose(sample: 15, all: 15, longRun: MaxSeeds);
+    private static readonly int Seeds = TestScale.Choose(sample: 5, all: 15, longRun: MaxSeeds);
 
     [Test]
     public void No_operation_loses_data_or_takes_a_replicated_service_down()
