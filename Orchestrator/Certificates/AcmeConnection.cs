@@ -1,10 +1,10 @@
 using System.Net.Http.Headers;
 using System.Security.Authentication;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using Orchestrator.Model;
+using Orchestrator.Security;
 
 namespace Orchestrator.Certificates;
 
@@ -23,22 +23,8 @@ internal sealed class AcmeConnection(HttpMessageHandler handler, TimeProvider ti
 
     private string? _nonce;
 
-    public static HttpMessageHandler CreateHandler(AcmeSettings settings)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false, UseCookies = false, UseProxy = !new Uri(settings.DirectoryUrl).IsLoopback,
-            ActivityHeadersPropagator = null,
-        };
-        if (settings.Roots.Length == 0)
-            return handler;
-        handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
-        };
-        handler.SslOptions.CertificateChainPolicy.CustomTrustStore.ImportFromPem(settings.Roots);
-        return handler;
-    }
+    public static HttpMessageHandler CreateHandler(AcmeSettings settings) =>
+        ExternalHttp.CreateHandler(settings.DirectoryUrl, settings.Roots);
 
     /// <exception cref="AcmeException">no response, or an error</exception>
     public async Task<AcmeResponse> GetAsync(string url, CancellationToken ct) =>

@@ -15,15 +15,11 @@ internal static class ApiAuthority
     public static AccessSettings Create(DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=swarmnet-api-ca", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        using var ca = request.CreateSelfSigned(now - CertificateAuthority.Backdating, now.AddYears(LifetimeInYears));
+        var request = CertificateSigning.RootRequest("CN=swarmnet-api-ca", key);
         return new AccessSettings
         {
             Meta = ObjectMeta.New(now),
-            CaCertificate = ca.ExportCertificatePem(),
+            CaCertificate = request.SelfSign(now, now.AddYears(LifetimeInYears)),
             CaKey = key.ExportPkcs8PrivateKeyPem(),
             SigningKey = RandomNumberGenerator.GetBytes(SigningKeyBytes),
         };
@@ -59,15 +55,10 @@ internal static class ApiAuthority
         var subject = new X500DistinguishedNameBuilder();
         subject.AddCommonName(name);
         var request = new CertificateRequest(subject.Build(), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(usage)], false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(ca, true, false));
+        request.AddLeafExtensions(ca, [usage], withKeyId: false);
         if (names is not null)
             request.CertificateExtensions.Add(names);
-        using var certificate = request.Create(
-            ca.SubjectName, X509SignatureGenerator.CreateForECDsa(caKey), now - CertificateAuthority.Backdating,
-            expiresAt, [0x40, .. RandomNumberGenerator.GetBytes(15)]);
+        using var certificate = request.Sign(ca.SubjectName, caKey, now - CertificateAuthority.Backdating, expiresAt);
         return certificate.CopyWithPrivateKey(key);
     }
 }

@@ -16,7 +16,6 @@ public sealed class CertificateAuthority : IDisposable
     public static readonly TimeSpan MinLifetime = TimeSpan.FromHours(1);
 
     private const int LifetimeInYears = 20;
-    private const int SerialBytes = 16;
 
     private readonly ECDsa _key;
 
@@ -37,15 +36,9 @@ public sealed class CertificateAuthority : IDisposable
     public static CertificateAuthority Create(DateTimeOffset now)
     {
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var subject = new X500DistinguishedName($"CN={CertificateNames.CaName}");
-        var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
-        request.CertificateExtensions.Add(
-            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        var signer = X509SignatureGenerator.CreateForECDsa(key);
-        return new CertificateAuthority(
-            request.Create(subject, signer, now - Backdating, now.AddYears(LifetimeInYears), NewSerial()), key);
+        var request = CertificateSigning.RootRequest(
+            $"CN={CertificateNames.CaName}", key, X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign);
+        return new(request.Sign(request.SubjectName, key, now - Backdating, now.AddYears(LifetimeInYears)), key);
     }
 
     /// <param name="certificatePem"><see cref="Cluster.CaCertificate"/></param>
@@ -99,8 +92,9 @@ public sealed class CertificateAuthority : IDisposable
     {
         Invariant.Require(lifetime >= MinLifetime, "a certificate lives an hour at least");
         var request = new CertificateRequest(CertificateNames.SubjectOf(node), key, HashAlgorithmName.SHA256);
-        foreach (var extension in ExtensionsOf(node, request.PublicKey))
-            request.CertificateExtensions.Add(extension);
+        request.AddLeafExtensions(
+            Certificate, [CertificateCheck.ServerAuthentication, CertificateCheck.ClientAuthentication]);
+        request.CertificateExtensions.Add(NamesOf(node));
         var validity = Validity.Of(Certificate);
         var (from, to) = (now - Backdating, now + lifetime);
         if (!validity.Contains(now))
@@ -110,12 +104,9 @@ public sealed class CertificateAuthority : IDisposable
                 $"the cluster's CA is valid from {validity}, but the time on this manager is {Validity.Text(now)}: the "
                 + "manager's clock is wrong");
         }
-        using var certificate = request.Create(
-            Certificate.SubjectName,
-            X509SignatureGenerator.CreateForECDsa(_key),
-            from < validity.NotBefore ? validity.NotBefore : from,
-            to > validity.NotAfter ? validity.NotAfter : to,
-            NewSerial());
+        using var certificate = request.Sign(
+            Certificate.SubjectName, _key, from < validity.NotBefore ? validity.NotBefore : from,
+            to > validity.NotAfter ? validity.NotAfter : to);
         return certificate.ExportCertificatePem();
     }
 
@@ -141,28 +132,15 @@ public sealed class CertificateAuthority : IDisposable
         _key.Dispose();
     }
 
-    private IEnumerable<X509Extension> ExtensionsOf(PeerIdentity node, PublicKey publicKey)
+    private static X509Extension NamesOf(PeerIdentity node)
     {
-        yield return new X509BasicConstraintsExtension(false, false, 0, true);
-        yield return new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true);
-        yield return new X509EnhancedKeyUsageExtension(
-            [new(CertificateCheck.ServerAuthentication), new(CertificateCheck.ClientAuthentication)], false);
-        yield return new X509SubjectKeyIdentifierExtension(publicKey, false);
-        yield return X509AuthorityKeyIdentifierExtension.CreateFromCertificate(Certificate, true, false);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(CertificateNames.UnitOf(node.Role));
         names.AddDnsName(node.NodeId.Value);
         if (node.Role == NodeRole.Manager)
             names.AddDnsName(CertificateNames.CaName);
-        yield return names.Build();
+        return names.Build();
     }
 
     private static byte[] SuccessionText(string pem) => Encoding.UTF8.GetBytes($"swarmnet CA succession\n{pem}");
-
-    private static byte[] NewSerial()
-    {
-        var serial = RandomNumberGenerator.GetBytes(SerialBytes);
-        serial[0] = (byte)((serial[0] & 0x7f) | 0x40); // positive, and of constant length
-        return serial;
-    }
 }

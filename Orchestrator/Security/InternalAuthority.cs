@@ -17,15 +17,10 @@ internal static class InternalAuthority
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         // Browsers confuse roots that have the same name, and a user may trust those of several clusters.
         var name = $"CN=swarmnet internal CA {RandomNumberGenerator.GetHexString(8, lowercase: true)}";
-        var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        using var root = request.CreateSelfSigned(now - CertificateAuthority.Backdating, now.AddYears(RootYears));
         return new InternalCa
         {
             Meta = ObjectMeta.New(now),
-            Certificate = root.ExportCertificatePem(),
+            Certificate = CertificateSigning.RootRequest(name, key).SelfSign(now, now.AddYears(RootYears)),
             PrivateKey = key.ExportPkcs8PrivateKeyPem(),
         };
     }
@@ -36,15 +31,9 @@ internal static class InternalAuthority
         using var root = PemText.ReadCertificate(ca.Certificate, "the internal CA's certificate");
         using var rootKey = PemText.ReadKey(ca.PrivateKey, "the internal CA's key");
         var request = RequestFor(host, key);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
-        request.CertificateExtensions.Add(
-            new X509EnhancedKeyUsageExtension([new Oid(CertificateCheck.ServerAuthentication)], false));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(root, true, false));
-        using var leaf = request.Create(
-            root.SubjectName, X509SignatureGenerator.CreateForECDsa(rootKey), now - CertificateAuthority.Backdating,
-            now + LeafLifetime, [0x40, .. RandomNumberGenerator.GetBytes(15)]);
+        request.AddLeafExtensions(root, [CertificateCheck.ServerAuthentication]);
+        using var leaf = request.Sign(
+            root.SubjectName, rootKey, now - CertificateAuthority.Backdating, now + LeafLifetime);
         return leaf.RawData;
     }
 

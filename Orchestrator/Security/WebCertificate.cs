@@ -141,8 +141,7 @@ public sealed partial class WebCertificate : IDisposable
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         var now = _time.GetUtcNow();
-        using var made = request.CreateSelfSigned(now - CertificateAuthority.Backdating, now + Lifetime);
-        var pem = $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+        var pem = $"{request.SelfSign(now, now + Lifetime)}\n{key.ExportPkcs8PrivateKeyPem()}\n";
         if (_isTemporary)
         {
             Use(pem, pem);

@@ -1,11 +1,11 @@
 using System.Net;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Microsoft.IdentityModel.Tokens;
 using Orchestrator.Model;
+using Orchestrator.Security;
 
 namespace Orchestrator.Api.Oidc;
 
@@ -85,7 +85,8 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
     {
         using var timer = new CancellationTokenSource(limit, time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, aborted);
-        using var http = new HttpClient(NewHandler()) { MaxResponseContentBufferSize = MaxResponseBytes };
+        var handler = ExternalHttp.CreateHandler(provider.Issuer, provider.CaCertificate);
+        using var http = new HttpClient(handler) { MaxResponseContentBufferSize = MaxResponseBytes };
         http.DefaultRequestHeaders.Accept.ParseAdd("application/json");
         http.DefaultRequestHeaders.UserAgent.ParseAdd("swarmnet");
         try
@@ -104,22 +105,5 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
         {
             throw Failed("its response is not the JSON that OpenID Connect specifies");
         }
-    }
-
-    private SocketsHttpHandler NewHandler()
-    {
-        var handler = new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false, UseCookies = false, UseProxy = !new Uri(provider.Issuer).IsLoopback,
-            ActivityHeadersPropagator = null,
-        };
-        if (provider.CaCertificate.Length == 0)
-            return handler;
-        handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
-        };
-        handler.SslOptions.CertificateChainPolicy.CustomTrustStore.ImportFromPem(provider.CaCertificate);
-        return handler;
     }
 }
