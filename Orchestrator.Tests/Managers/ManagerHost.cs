@@ -191,7 +191,8 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
                 }
             }
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is OperationCanceledException
+            or ProposalException { Failure: ProposalFailure.ShuttingDown })
         {
             // The end of this life.
         }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orchestrator.Allocation.Domains;
+using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Primitives;
@@ -15,11 +16,16 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     /// <summary>Changes in one transaction; a row has at most about 60 KB.</summary>
     private const int BatchSize = 16;
 
-    private static readonly TimeSpan PauseAfterError = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(1);
 
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan LongestSleep = TimeSpan.FromMinutes(10);
+
+    private static readonly StoredKind[] DemandKinds =
+        [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
+
+    private static readonly TableSet PlanTables =
+        new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
 
     private SortedDictionary<string, CertificateDemand>? _demands;
     private StateSnapshot _state = StateSnapshot.Empty;
@@ -28,35 +34,27 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     public async Task RunAsync(CancellationToken ct)
     {
         await using var jobs = new AcmeJobs(context, logger);
-        while (true)
+        await new WatchLoop("certificates", context.Store, context.Time, logger).RunAsync(async life =>
         {
-            DateTimeOffset? dueAt;
             try
             {
-                dueAt = await StepAsync(jobs, ct);
+                return await StepAsync(jobs, life);
             }
-            catch (ProposalException e)
-            {
-                LogNotStored(logger, e.Message);
-                dueAt = context.Now + PauseAfterError;
-            }
-            catch (Exception e) when (e is not OperationCanceledException || !ct.IsCancellationRequested)
+            catch (Exception e) when (e is not ProposalException
+                && (e is not OperationCanceledException || !life.IsCancellationRequested))
             {
                 // Every leader has the same state, so an exception would end one daemon after another.
                 LogUnexpected(logger, e);
-                await Task.Delay(PauseAfterBug, context.Time, ct);
-                continue;
+                return new(PauseAfterBug);
             }
-            await WaitAsync(jobs, dueAt, ct);
-        }
+        }, ct);
     }
 
-    /// <returns>when the next step is due even if nothing changes</returns>
-    private async Task<DateTimeOffset?> StepAsync(AcmeJobs jobs, CancellationToken ct)
+    private async Task<NextStep> StepAsync(AcmeJobs jobs, CancellationToken ct)
     {
         jobs.Collect();
         var state = context.Store.Current;
-        if (_demands is null || StateDifference.Between(_state, state).Any(key => ChangesDemand(key, state)))
+        if (_demands is null || ChangesDemand(state))
             _demands = CertificateDemand.Of(state);
         _state = state;
         var plan = new CertificatePlan(state, _demands, context.Now);
@@ -65,7 +63,11 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         // A refusal means that a row has changed, which starts the next step.
         foreach (var batch in changes.Chunk(BatchSize))
             await context.ProposeAsync(batch, ct);
-        return plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;
+        var dueAt = plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;
+        TimeSpan? sleep = dueAt - context.Now is { } left
+            ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, TimeSpan.TicksPerMillisecond, LongestSleep.Ticks))
+            : null;
+        return new(sleep, NeedsStep, jobs.Running);
     }
 
     private IEnumerable<Change> KeysAndSignatures(StateSnapshot state, CertificatePlan plan)
@@ -103,32 +105,17 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         }
     }
 
-    /// <summary>Until the state changes in a way that matters, a job ends, or the time has come.</summary>
-    private async Task WaitAsync(AcmeJobs jobs, DateTimeOffset? dueAt, CancellationToken ct)
+    private bool NeedsStep(StateChange change)
     {
-        using var done = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var sleep = dueAt is { } at
-            ? TimeSpan.FromTicks(
-                Math.Clamp((at - context.Now).Ticks, TimeSpan.TicksPerMillisecond, LongestSleep.Ticks))
-            : Timeout.InfiniteTimeSpan;
-        Task[] waits = [WatchAsync(done.Token), Task.Delay(sleep, context.Time, done.Token)];
-        await Task.WhenAny([.. waits, .. jobs.Running]);
-        await done.CancelAsync();
-        await Task.WhenAll(waits).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        ct.ThrowIfCancellationRequested();
+        var state = context.Store.Current; // the change's snapshot may be older than the last step's
+        if (PlanTables.IsAffectedBy(change) || ChangesDemand(state))
+            return true;
+        _state = state; // an old snapshot would keep its tasks in memory
+        return false;
     }
 
-    private async Task WatchAsync(CancellationToken ct)
-    {
-        await foreach (var (state, keys) in context.Store.WatchAsync(_state.Index, ct))
-        {
-            if (keys is not { } changed || changed.Any(key => ChangesDemand(key, state) || key.Table
-                is Table.Certificates or Table.AcmeAccounts or Table.InternalCas or Table.Namespaces))
-                return;
-            // An old snapshot would keep its tasks in memory.
-            _state = state;
-        }
-    }
+    private bool ChangesDemand(StateSnapshot state) =>
+        DemandKinds.SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => ChangesDemand(key, state));
 
     private bool ChangesDemand(ChangedKey key, StateSnapshot state)
     {
@@ -139,9 +126,6 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         bool HasDomains(StateSnapshot one) =>
             one.Services.GetValueOrDefault(key.Key) is { } service && GatewayOptions.Domains.IsSet(service.Spec);
     }
-
-    [LoggerMessage(LogLevel.Debug, "cannot store certificates, retrying: {Error}")]
-    private static partial void LogNotStored(ILogger logger, string error);
 
     [LoggerMessage(LogLevel.Error, "unexpected error with certificates, retrying in 1 minute")]
     private static partial void LogUnexpected(ILogger logger, Exception error);

@@ -1,4 +1,5 @@
-using Orchestrator.Primitives;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orchestrator.Leader;
 using Orchestrator.Store;
 
 namespace Orchestrator.Hooks;
@@ -14,32 +15,28 @@ internal sealed class HookLoop(HookContext context)
     /// <summary>Until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await using var watch = context.Store.WatchAsync(after: 0, life.Token).GetAsyncEnumerator(life.Token);
-        var next = watch.MoveNextAsync().AsTask();
         try
         {
-            while (true)
-            {
-                if (next.IsCompleted)
-                {
-                    await next;
-                    next = watch.MoveNextAsync().AsTask();
-                }
-                await EndTurnsAsync();
-                var state = context.Store.Current;
-                await CloseRemovedAsync(state);
-                BeginTurns(state, life.Token);
-                await AnythingAsync(next, ct);
-            }
+            await new WatchLoop("webhooks", context.Store, context.Time, NullLogger.Instance).RunAsync(StepAsync, ct);
         }
         finally
         {
-            // An enumerator that still moves must not be disposed, nor what a turn works with.
-            await life.CancelAsync();
-            await Task.WhenAll([next, .. _turns.Values]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // A line must not be disposed during its turn.
+            await Task.WhenAll(_turns.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await Task.WhenAll(_lines.Values.Select(line => line.DisposeAsync().AsTask()));
         }
+    }
+
+    private async Task<NextStep> StepAsync(CancellationToken ct)
+    {
+        await EndTurnsAsync();
+        var state = context.Store.Current;
+        await CloseRemovedAsync(state);
+        BeginTurns(state, ct);
+        var due = _lines.Where(line => !_turns.ContainsKey(line.Key)).Select(line => line.Value.Due).Min();
+        return new(
+            due - context.Time.GetUtcNow(), change => _lines.Count > 0 || !change.Snapshot.Hooks.IsEmpty,
+            _turns.Values);
     }
 
     private async Task EndTurnsAsync()
@@ -69,29 +66,5 @@ internal sealed class HookLoop(HookContext context)
             if (line.HasWork(hook, state))
                 _turns[hook.Key] = line.TakeTurnAsync(hook, state, ct);
         }
-    }
-
-    /// <summary>Until the state changes, a turn ends, or a hook that has none is due.</summary>
-    private async Task AnythingAsync(Task next, CancellationToken ct)
-    {
-        if (_lines.Count == 0)
-        {
-            await next;
-            return;
-        }
-        using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var due = _lines.Where(line => !_turns.ContainsKey(line.Key)).Select(line => line.Value.Due).Min();
-        Task[] all = due is { } at ? [next, .. _turns.Values, WaitAsync(at, timer.Token)] : [next, .. _turns.Values];
-        await Task.WhenAny(all);
-        await timer.CancelAsync();
-        ct.ThrowIfCancellationRequested();
-    }
-
-    private async Task WaitAsync(DateTimeOffset until, CancellationToken ct)
-    {
-        var wait = until - context.Time.GetUtcNow();
-        if (wait > TimeSpan.Zero)
-            await Task.Delay(LongWait.Capped(wait), context.Time, ct)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

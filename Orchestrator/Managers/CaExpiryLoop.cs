@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Leader;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Store;
@@ -12,38 +13,24 @@ internal sealed partial class CaExpiryLoop(
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(10);
 
     /// <summary>Until cancelled.</summary>
-    public async Task RunAsync(CancellationToken ct)
-    {
-        while (true)
-        {
-            await CheckAsync(ct);
-            await Task.Delay(Period, time, ct);
-        }
-    }
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("rotation of the expiring CA", store, time, logger).RunAsync(CheckAsync, ct);
 
     /// <summary>A node that cannot follow is no obstacle here: the rotation waits for it, and names it.</summary>
-    public async Task CheckAsync(CancellationToken ct)
+    public async Task<NextStep> CheckAsync(CancellationToken ct)
     {
         var now = time.GetUtcNow();
         if (store.Current is not { Level: >= Formats.Teams, Cluster: { } cluster }
             || CaRotations.BeginIfExpiring(cluster, now, ids) is not { } next)
-            return;
-        try
-        {
-            var change = Change.Update(next with { Meta = next.Meta.Touched(now) });
-            if ((await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
-                LogBegun(logger, CaRotations.RenewalPeriod.Days);
-        }
-        catch (ProposalException e)
-        {
-            LogNotBegun(logger, e.Message);
-        }
+            return new(Period);
+        var change = Change.Update(next with { Meta = next.Meta.Touched(now) });
+        if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
+            return NextStep.Retry;
+        LogBegun(logger, CaRotations.RenewalPeriod.Days);
+        return new(Period);
     }
 
     [LoggerMessage(LogLevel.Warning, "the cluster's CA expires within {Days} days: rotating to a generated CA. The "
         + "join tokens will change. Take a new backup afterwards")]
     private static partial void LogBegun(ILogger logger, int days);
-
-    [LoggerMessage(LogLevel.Warning, "cannot start the rotation of the expiring CA, retrying: {Error}")]
-    private static partial void LogNotBegun(ILogger logger, string error);
 }

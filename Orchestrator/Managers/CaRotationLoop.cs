@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Orchestrator.Leader;
+using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Security;
 using Orchestrator.Store;
@@ -8,37 +10,27 @@ namespace Orchestrator.Managers;
 /// <summary>Moves a CA rotation through its phases while this manager leads. All progress is in the store.</summary>
 internal sealed partial class CaRotationLoop(StateStore store, IProposer proposer, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly NextStep Idle = new(OnChange: new TableSet(Table.Clusters).IsAffectedBy);
+    private static readonly NextStep Rotating = new(OnChange: new TableSet(Table.Clusters, Table.Nodes).IsAffectedBy);
 
-    /// <summary>Until cancelled.</summary>
-    public async Task RunAsync(CancellationToken ct)
-    {
-        await foreach (var _ in store.WatchAsync(0, ct))
-            while (!await TryAdvanceAsync(ct))
-                await Task.Delay(RetryDelay, time, ct);
-    }
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("CA rotation", store, time, logger).RunAsync(AdvanceAsync, ct);
 
-    private async Task<bool> TryAdvanceAsync(CancellationToken ct)
+    private async Task<NextStep> AdvanceAsync(CancellationToken ct)
     {
         var state = store.Current;
-        if (state.Cluster is not { Rotation: not null } cluster
-            || CaRotations.Advance(cluster, state.Nodes.Values) is not { } next)
-            return true;
-        try
-        {
-            var change = Change.Update(next with { Meta = next.Meta.Touched(time.GetUtcNow()) });
-            if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
-                return false;
-        }
-        catch (ProposalException)
-        {
-            return false;
-        }
+        if (state.Cluster is not { Rotation: not null } cluster)
+            return Idle;
+        if (CaRotations.Advance(cluster, state.Nodes.Values) is not { } next)
+            return Rotating;
+        var change = Change.Update(next with { Meta = next.Meta.Touched(time.GetUtcNow()) });
+        if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
+            return NextStep.Retry;
         if (next.Rotation is null)
             LogComplete(logger);
         else
             LogIssuing(logger);
-        return true;
+        return Rotating;
     }
 
     [LoggerMessage(LogLevel.Information, "CA rotation: the nodes trust the new CA, which now issues certificates")]

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
+using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
@@ -19,49 +20,27 @@ internal sealed partial class LevelLoop(
     /// <summary>Looks this often: connections change without a sign.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
-    private static readonly Backoff Retry = new(Period, TimeSpan.FromSeconds(10));
-
-    public Chance Chance { private get; init; } = new();
-
     /// <summary>Ends only when cancelled: with the leadership.</summary>
-    public async Task RunAsync(CancellationToken ct)
-    {
-        for (var failures = 0; store.Current.Level < node.Status.Format;)
-        {
-            failures = await TryRiseAsync(ct) ? 0 : failures + 1;
-            var pause = failures == 0 ? Period : Retry.Delay(failures, Chance.Next());
-            await Task.Delay(pause, node.Time, ct);
-        }
-        await Task.Delay(Timeout.InfiniteTimeSpan, node.Time, ct); // this version knows nothing higher
-    }
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RiseAsync, ct);
 
-    /// <returns>false: it was to rise, and has not</returns>
-    private async Task<bool> TryRiseAsync(CancellationToken ct)
+    private async Task<NextStep> RiseAsync(CancellationToken ct)
     {
         var state = store.Current;
+        if (state.Level >= node.Status.Format)
+            return new(); // this version supports no higher level
         if (LevelDecision.Next(node.Status, state) is not { } level)
-            return true;
-        try
-        {
-            var applied = await proposer.ProposeAsync(rise(state, level), ct);
-            if (applied.Accepted)
-                LogRisen(level);
-            return applied.Accepted;
-        }
-        catch (ProposalException e)
-        {
-            LogNotRisen(level, e.Message);
-            return false;
-        }
+            return new(Period);
+        if (!(await proposer.ProposeAsync(rise(state, level), ct)).Accepted)
+            return NextStep.Retry;
+        LogRisen(level);
+        return new(Period);
     }
 
     [LoggerMessage(LogLevel.Information,
         "All managers support level {Level}: the cluster now uses that level, and older versions of "
         + "swarmnet can no longer be managers")]
     private partial void LogRisen(int level);
-
-    [LoggerMessage(LogLevel.Warning, "The cluster level could not be raised to {Level}, retrying: {Why}")]
-    private partial void LogNotRisen(int level, string why);
 }
 
 /// <summary>

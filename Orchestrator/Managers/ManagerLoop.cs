@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
+using Orchestrator.Leader;
 using Orchestrator.Model;
 using Orchestrator.Primitives;
 using Orchestrator.Primitives.Collections;
@@ -16,40 +17,28 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     /// <summary>Looks this often: connections and progress of learners change without a sign.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
-    private static readonly Backoff Retry = new(Period, TimeSpan.FromSeconds(10));
-
     private readonly MembershipChanges _changes = new(node);
 
     private SortedMap<Node>? _settledRows;
     private Membership? _settledMembers;
     private string _waiting = "";
 
-    public Chance Chance { private get; init; } = new();
-
     /// <summary>Ends only when cancelled: with the leadership.</summary>
-    public async Task RunAsync(CancellationToken ct)
-    {
-        for (var failures = 0; ;)
-        {
-            failures = await TryStepAsync(ct) ? 0 : failures + 1;
-            var pause = failures == 0 ? Period : Retry.Delay(failures, Chance.Next());
-            await Task.Delay(pause, node.Time, ct);
-        }
-    }
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("managers", store, node.Time, logger).RunAsync(StepAsync, ct);
 
-    /// <returns>whether what was to be done was done</returns>
-    private async Task<bool> TryStepAsync(CancellationToken ct)
+    private async Task<NextStep> StepAsync(CancellationToken ct)
     {
         var view = ManagerView.Of(node.Status, store.Current.Nodes);
         try
         {
             await DoAsync(ManagerDecider.Next(view), ct);
-            return await WriteAddressesAsync(view, ct);
+            return await WriteAddressesAsync(view, ct) ? new(Period) : NextStep.Retry;
         }
-        catch (Exception e) when (e is MembershipException or ProposalException)
+        catch (MembershipException e)
         {
             LogNotDone(e.Message);
-            return false;
+            return NextStep.Retry;
         }
     }
 

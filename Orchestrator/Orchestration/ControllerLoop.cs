@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
+using Orchestrator.Leader;
 using Orchestrator.Primitives;
 using Orchestrator.Store;
 using Orchestrator.Utilization;
@@ -25,55 +26,32 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
     private readonly ControllerAgenda _agenda = new(controller, context.Chance);
     private readonly SteadyClock _clock = new(context.Time);
     private readonly KeyValuePair<string, object?> _label = Instruments.Label("controller", controller.Name);
+    private Task? _requested;
 
     /// <summary>See <see cref="IController.Request"/>. From any thread; dropped if too many are waiting.</summary>
     public void Request(string key) => _requests.Writer.TryWrite(key);
 
-    public async Task RunAsync(CancellationToken ct)
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop(controller.Name, context.Store, context.Time, logger).RunAsync(StepAsync, ct);
+
+    /// <summary>Never fails as a whole: the agenda needs every change, and has a backoff for each key.</summary>
+    private async Task<NextStep> StepAsync(CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await using var watch = context.Store.WatchAsync(after: 0, life.Token).GetAsyncEnumerator(life.Token);
-        var next = watch.MoveNextAsync().AsTask();
-        var requested = _requests.Reader.WaitToReadAsync(life.Token).AsTask();
-        try
+        if (_requested is { IsCompleted: true })
         {
-            while (true)
-            {
-                if (await HasChangeAsync(next, requested, ct))
-                {
-                    _agenda.Follow(watch.Current, _clock.Now);
-                    next = watch.MoveNextAsync().AsTask();
-                }
-                if (requested.IsCompleted)
-                {
-                    for (var left = _requests.Reader.Count; left > 0 && _requests.Reader.TryRead(out var key); left--)
-                        _agenda.Request(key, _clock.Now);
-                    requested = _requests.Reader.WaitToReadAsync(life.Token).AsTask();
-                }
-                await WorkAsync(ct);
-            }
+            for (var left = _requests.Reader.Count; left > 0 && _requests.Reader.TryRead(out var key); left--)
+                _agenda.Request(key, _clock.Now);
+            _requested = null;
         }
-        finally
-        {
-            // An enumerator that still moves must not be disposed.
-            await life.CancelAsync();
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        _requested ??= _requests.Reader.WaitToReadAsync(ct).AsTask();
+        await WorkAsync(ct);
+        return new(_agenda.NextDue - _clock.Now, Follow, [_requested]);
     }
 
-    /// <summary>Waits for the next change, or until a key is due or requested (false).</summary>
-    private async Task<bool> HasChangeAsync(Task<bool> next, Task requested, CancellationToken ct)
+    private bool Follow(StateChange change)
     {
-        if (_agenda.NextDue - _clock.Now is not { } wait)
-            await Task.WhenAny(next, requested);
-        else if (!next.IsCompleted && wait > TimeSpan.Zero)
-        {
-            using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            await Task.WhenAny(next, requested, Task.Delay(wait, context.Time, timer.Token));
-            await timer.CancelAsync();
-        }
-        ct.ThrowIfCancellationRequested();
-        return next.IsCompleted && await next;
+        _agenda.Follow(change, _clock.Now);
+        return _agenda.NextDue <= _clock.Now;
     }
 
     private async Task WorkAsync(CancellationToken ct)

@@ -18,5 +18,7 @@ public sealed class TableSet
         ? change with { Keys = keys.Where(Contains).ToImmutableArray() }
         : change;
 
+    public bool IsAffectedBy(StateChange change) => change.Keys is not { } keys || keys.Any(Contains);
+
     private bool Contains(ChangedKey key) => _contains[(int)key.Table];
 }

@@ -13,40 +13,56 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     private const int MaxStepsOfGroup = 4;
 
     private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ScheduleInterval = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Backups become overdue, and runs expire, without a change of the state.</summary>
+    private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(10);
+
+    private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
+
+    private readonly WatchLoop _loop = new("backups", context.Store, context.Time, log);
     private readonly Dictionary<string, Step> _steps = new(StringComparer.Ordinal);
+    private long _scheduledAt;
+
+    private DateTimeOffset Now => context.Time.GetUtcNow();
 
     public async Task RunAsync(CancellationToken ct)
     {
         try
         {
-            for (long scheduledAt = 0; ;)
-            {
-                var state = context.Store.Current;
-                if (state.All(StoredKinds.BackupPolicies).IsEmpty && state.All(StoredKinds.BackupRuns).IsEmpty)
-                    await context.Store.WatchAsync(state.Index, ct).FirstAsync(ct);
-                if (context.Time.GetElapsedTime(scheduledAt) >= IdleInterval)
-                {
-                    scheduledAt = context.Time.GetTimestamp();
-                    foreach (var changes in BackupScheduler.Decide(state, context.Time.GetUtcNow(), context.Ids.Next))
-                        await ProposeAsync(changes, ct);
-                }
-                var hasAdvanced = await ProposeAsync(
-                    BackupPlanner.Decide(context.Store.Current, context.Time.GetUtcNow(), _steps.ContainsKey), ct);
-                var isActive = await SuperviseAsync(ct);
-                if (!hasAdvanced)
-                    await Task.Delay(isActive ? ActiveInterval : IdleInterval, context.Time, ct);
-            }
+            await _loop.RunAsync(AdvanceAsync, ct);
         }
         finally
         {
             foreach (var step in _steps.Values)
-                await step.Life.CancelAsync();
-            foreach (var step in _steps.Values)
                 using (step.Life)
                     await step.Work;
         }
+    }
+
+    private async Task<NextStep> AdvanceAsync(CancellationToken ct)
+    {
+        var schedules = context.Time.GetElapsedTime(_scheduledAt) >= ScheduleInterval;
+        if (schedules)
+        {
+            _scheduledAt = context.Time.GetTimestamp();
+            foreach (var due in BackupScheduler.Decide(context.Store.Current, Now, context.Ids.Next))
+                await _loop.TryProposeAsync(context.Proposer, due, ct);
+        }
+        var changes = BackupPlanner.Decide(context.Store.Current, Now, _steps.ContainsKey);
+        var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
+        if (await SuperviseAsync(ct) || hasAdvanced)
+            return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
+        return new(schedules ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
+    }
+
+    private TimeSpan? IdleTime(StateSnapshot state)
+    {
+        var policies = state.All(StoredKinds.BackupPolicies);
+        if (policies.IsEmpty && state.All(StoredKinds.BackupRuns).IsEmpty)
+            return null;
+        var left = policies.Values.Min(BackupScheduler.DueAt) - Now;
+        return left < LongestSleep ? left : LongestSleep;
     }
 
     /// <returns>whether any run is unfinished</returns>
@@ -91,20 +107,6 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         {
             // The limit of attempts ends the run.
             LogFailed(log, run.Subject, e);
-        }
-    }
-
-    private async Task<bool> ProposeAsync(ImmutableArray<Change> changes, CancellationToken ct)
-    {
-        try
-        {
-            return !changes.IsEmpty && (await context.Proposer.ProposeAsync(
-                Transaction.Of(changes.AsSpan()) with { At = context.Time.GetUtcNow() }, ct)).Accepted;
-        }
-        catch (ProposalException e)
-        {
-            LogNotWritten(log, e.Message);
-            return false;
         }
     }
 

@@ -24,6 +24,9 @@ internal sealed partial class ImageLoop(
     /// <summary>Leaves time to deploy an image after pushing it.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(10);
 
+    private static readonly TableSet Inputs = new(Table.Nodes, Table.Revisions);
+    private static readonly TableSet InputsWithPushedImages = new(Table.Nodes, Table.Revisions, Table.Tasks);
+
     private readonly NodeImages _nodes = new(streams, time);
     private int _copies;
 
@@ -33,26 +36,8 @@ internal sealed partial class ImageLoop(
         var jobs = new Dictionary<Job, Attempt>();
         try
         {
-            while (true)
-            {
-                var state = store.Current;
-                var wanted = JobsOf(state).ToHashSet();
-                foreach (var (job, attempt) in jobs)
-                {
-                    if (attempt.Work.IsCompleted)
-                        await attempt.Work; // an unexpected failure ends the loop
-                    if (wanted.Contains(job))
-                        continue;
-                    if (IsDue(job, attempt))
-                        jobs.Remove(job);
-                    else if (job.IsCopy)
-                        attempt.Unneeded.TrySetResult();
-                }
-                StartDue(jobs, wanted, ct);
-                if (jobs.Count == 0)
-                    await store.WatchAsync(state.Index, ct).FirstAsync(ct);
-                await Task.Delay(ScanInterval, time, ct);
-            }
+            await new WatchLoop("images", store, time, log) { Debounce = ScanInterval }
+                .RunAsync(life => StepAsync(jobs, life), ct);
         }
         finally
         {
@@ -61,6 +46,28 @@ internal sealed partial class ImageLoop(
             await Task.WhenAll(jobs.Values.Select(Task (attempt) => attempt.Work))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private async Task<NextStep> StepAsync(Dictionary<Job, Attempt> jobs, CancellationToken ct)
+    {
+        var state = store.Current;
+        var wanted = JobsOf(state).ToHashSet();
+        foreach (var (job, attempt) in jobs)
+        {
+            if (attempt.Work.IsCompleted)
+                await attempt.Work; // an unexpected failure ends the loop
+            if (wanted.Contains(job))
+                continue;
+            if (IsDue(job, attempt))
+                jobs.Remove(job);
+            else if (job.IsCopy)
+                attempt.Unneeded.TrySetResult();
+        }
+        StartDue(jobs, wanted, ct);
+        if (jobs.Count > 0)
+            return new(ScanInterval);
+        var inputs = state.Revisions.Values.Any(ImageCatalog.UsesPushedImage) ? InputsWithPushedImages : Inputs;
+        return new(OnChange: inputs.IsAffectedBy);
     }
 
     /// <summary>Jobs that have not run yet go first, then those that ended longest ago.</summary>

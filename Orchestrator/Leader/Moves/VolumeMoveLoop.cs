@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Model;
 using Orchestrator.Model.Options;
 using Orchestrator.Orchestration.Moves;
@@ -19,30 +20,40 @@ internal sealed class VolumeMoveLoop(
     /// <summary>While tasks are down, each delay counts.</summary>
     private static readonly TimeSpan DowntimeInterval = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>The records of finished moves expire without a change of the state.</summary>
+    private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly TableSet Inputs = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
+
+    private readonly WatchLoop _loop = new("moves", store, clock, NullLogger.Instance) { Debounce = IdleInterval };
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _stepEnded = new(clock);
+    private Task _signalled = Task.CompletedTask;
 
     public async Task RunAsync(CancellationToken ct)
     {
         try
         {
-            while (true)
-            {
-                var state = store.Current;
-                var hasActed = await ActAsync(ct);
-                var active = MoveRecords.AllIn(store.Current).Where(move => !move.IsOver).ToList();
-                if (active.Count == 0 && !hasActed && !HasWaitingDrain(state))
-                    await store.WatchAsync(state.Index, ct).FirstAsync(ct);
-                var isUrgent = active.Exists(
-                    move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting);
-                await _stepEnded.WaitAsync(hasActed || isUrgent ? DowntimeInterval : IdleInterval, ct);
-            }
+            await _loop.RunAsync(StepAllAsync, ct);
         }
         finally
         {
             foreach (var transfer in _transfers.Values)
                 await transfer.DisposeAsync();
         }
+    }
+
+    private async Task<NextStep> StepAllAsync(CancellationToken ct)
+    {
+        if (_signalled.IsCompleted)
+            _signalled = _stepEnded.WaitAsync(ct);
+        var hasActed = await ActAsync(ct);
+        var moves = MoveRecords.AllIn(store.Current).ToList();
+        if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
+            return new(DowntimeInterval, OnEnd: [_signalled]);
+        if (moves.Exists(move => !move.IsOver) || HasWaitingDrain(store.Current))
+            return new(IdleInterval, OnEnd: [_signalled]);
+        return new(moves.Count > 0 ? ExpiryInterval : null, Inputs.IsAffectedBy);
     }
 
     /// <summary>Its wait for a node ends without a change of the state.</summary>
@@ -72,7 +83,7 @@ internal sealed class VolumeMoveLoop(
                     && Draining.MoveRequestOf(node) is not null
                     && DrainMoves.Next(current, node, ids.Next(), clock.GetUtcNow()) is { IsEmpty: false } changes)
                 {
-                    await TryProposeAsync(changes, ct);
+                    await _loop.TryProposeAsync(proposer, changes, ct);
                     hasActed = true;
                 }
         return hasActed;
@@ -86,7 +97,7 @@ internal sealed class VolumeMoveLoop(
         var (changes, command) = new MoveStep(state, move, transfer?.Status, clock.GetUtcNow()).Decide();
         if (command == TransferCommand.Close && _transfers.Remove(id))
             await transfer!.DisposeAsync();
-        if (!changes.IsEmpty && !await TryProposeAsync(changes, ct))
+        if (!changes.IsEmpty && !await _loop.TryProposeAsync(proposer, changes, ct))
             return true;
         if (command == TransferCommand.Open)
             _transfers.Add(id, Open(state, move));
@@ -111,19 +122,5 @@ internal sealed class VolumeMoveLoop(
         return new(
             streams, new(move.Source, move.SourceName, send), new(move.Target!.Value, move.TargetName, receive), clock,
             _stepEnded.Set);
-    }
-
-    private async Task<bool> TryProposeAsync(ImmutableArray<Change> changes, CancellationToken ct)
-    {
-        try
-        {
-            var transaction = new Transaction { At = clock.GetUtcNow(), Changes = changes };
-            return (await proposer.ProposeAsync(transaction, ct)).Refusal is null;
-        }
-        catch (ProposalException)
-        {
-            await Task.Delay(IdleInterval, clock, ct); // the next decision sees whether it was applied after all
-            return false;
-        }
     }
 }

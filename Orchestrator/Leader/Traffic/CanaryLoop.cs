@@ -7,24 +7,21 @@ using Orchestrator.Store;
 namespace Orchestrator.Leader.Traffic;
 
 /// <summary>The leader's loop. It polls nodes only while an update is under <see cref="CanaryAnalysis"/>.</summary>
-internal sealed partial class CanaryLoop(
+internal sealed class CanaryLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly NextStep Idle = new(OnChange: new TableSet(Table.Services).IsAffectedBy);
 
+    private readonly WatchLoop _loop = new("canaries", store, time, log) { Debounce = TimeSpan.FromMilliseconds(250) };
     private Dictionary<UpdateKey, CanaryEvidence> _evidence = [];
 
-    public async Task RunAsync(CancellationToken ct)
+    public Task RunAsync(CancellationToken ct) => _loop.RunAsync(async life =>
     {
-        while (true)
-        {
-            var state = store.Current;
-            var isActive = await StepAsync(ct);
-            if (!isActive)
-                await store.WatchAsync(state.Index, ct).FirstAsync(ct);
-            await Task.Delay(isActive ? TrafficPoll.Interval(state) : ScanInterval, time, ct);
-        }
-    }
+        if (await StepAsync(life))
+            return new(TrafficPoll.Interval(store.Current));
+        // An update that waits for a job continues without a change of its service.
+        return store.Current.Services.Values.Any(CanaryAnalysis.Applies) ? new(OnChange: _ => true) : Idle;
+    }, ct);
 
     /// <returns>whether any update is under analysis</returns>
     internal async Task<bool> StepAsync(CancellationToken ct)
@@ -48,31 +45,14 @@ internal sealed partial class CanaryLoop(
                 || UpdateKey.Of(service) != key)
                 continue;
             var evidence = _evidence[key] = before.With(latest, service, poll, polledAt);
-            await ProposeAsync(service, CanaryAnalysis.Decide(latest, service, evidence, time.GetUtcNow()), ct);
+            await _loop.TryProposeAsync(
+                proposer, CanaryAnalysis.Decide(latest, service, evidence, time.GetUtcNow()), ct);
         }
         return true;
     }
 
     private static bool IsAnalyzed(StateSnapshot state, Service service) =>
         CanaryAnalysis.Applies(service) && !UpdateGate.Holds(state, service);
-
-    /// <summary>A change that is refused or lost is decided again after the next poll.</summary>
-    private async Task ProposeAsync(Service service, ImmutableArray<Change> changes, CancellationToken ct)
-    {
-        if (changes.IsEmpty)
-            return;
-        try
-        {
-            await proposer.ProposeAsync(Transaction.Of(changes.AsSpan()) with { At = time.GetUtcNow() }, ct);
-        }
-        catch (ProposalException e)
-        {
-            LogNotWritten(log, service.Spec.Name, e.Message);
-        }
-    }
-
-    [LoggerMessage(LogLevel.Warning, "the canary analysis of service {Service} could not be written, retrying: {Why}")]
-    private static partial void LogNotWritten(ILogger log, string service, string why);
 
     /// <summary>Identifies an update, so that the next one does not inherit its evidence.</summary>
     private sealed record UpdateKey(ServiceId Service, ulong Template, DateTimeOffset? StartedAt)

@@ -18,6 +18,9 @@ internal static class BackupScheduler
         PhaseStartedAt = now,
     };
 
+    public static DateTimeOffset? DueAt(BackupPolicy policy) =>
+        BackupCatalog.ScheduleOf(policy)?.NextAfter(policy.ScheduledUntil);
+
     /// <returns>independent transactions</returns>
     public static IEnumerable<ImmutableArray<Change>> Decide(StateSnapshot state, DateTimeOffset now, Func<string> ids)
     {
@@ -44,7 +47,7 @@ internal static class BackupScheduler
     {
         ImmutableArray<string> overdue =
             [.. catalog.StatusOf(policy, now).Where(status => status.Overdue).Select(status => status.Volume)];
-        if (!(BackupCatalog.ScheduleOf(policy)?.NextAfter(policy.ScheduledUntil) <= now))
+        if (!(DueAt(policy) <= now))
             return overdue.SequenceEqual(policy.Overdue) ? [] : [Change.Update(policy with { Overdue = overdue })];
         return
         [

@@ -109,9 +109,7 @@ internal static class ImageCatalog
 
     /// <summary>The pushed images that tasks wait for.</summary>
     public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
-        state.Revisions.Values.Where(revision =>
-                revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image)))
-            .Select(revision => revision.ServiceId).Distinct()
+        state.Revisions.Values.Where(UsesPushedImage).Select(revision => revision.ServiceId).Distinct()
             .SelectMany(service => state.TasksOf(service).Values)
             .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
                 && task.Desired <= TaskState.Complete && task.NodeId is not null)
@@ -121,6 +119,9 @@ internal static class ImageCatalog
             .Distinct()
             .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
+
+    public static bool UsesPushedImage(ServiceRevision revision) =>
+        revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image));
 
     public static bool NeedsCollection(Node node)
     {
