@@ -3,6 +3,7 @@ using Orchestrator.Consensus;
 using Orchestrator.Consensus.Core;
 using Orchestrator.Consensus.Log;
 using Orchestrator.Primitives;
+using Orchestrator.Tests.Builders;
 using Orchestrator.Tests.Consensus.Log;
 
 namespace Orchestrator.Tests.Consensus;
@@ -183,8 +184,9 @@ public sealed class RaftNodeGroupTests
         foreach (var command in commands)
             await _group.ProposeAsync(leader, command);
         await dead.StopAsync();
-        var snapshots = DataFiles.Indexes(leader.Directory, DataFiles.SnapshotSuffix);
-        Assert.That(snapshots, Is.Not.Empty);
+        var snapshots = await Eventually.Get(
+            "a snapshot, which is written in the background",
+            () => Task.FromResult(DataFiles.Indexes(leader.Directory, DataFiles.SnapshotSuffix)), found => found is not []);
         foreach (var index in snapshots)
             Damages.Flip(DataFiles.Snapshot(leader.Directory, index), 100);
         away.Start();
